@@ -312,6 +312,8 @@ const table = {
    * deletions of keys that don't exist.
    */
   exactMissingWatches: 16,
+  /** The settings in which 0.15.0's nodes vote on edits are deleted. */
+  noEditVotes: 16,
   /** In an ordered session, a write is never executed after one with a higher number. */
   orderedSessions: 16,
   /**

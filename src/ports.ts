@@ -442,19 +442,3 @@ export interface Random {
   below(bound: number): number;
   bytes(count: number): Buffer;
 }
-
-/** What a node remembers about the value of a shared setting that it was started with. */
-export interface StartValue {
-  readonly name: string;
-  /** The value's digest, or '' if the setting was missing or empty. */
-  readonly digest: string;
-  /** The digest of the value that CONFIG REWRITE has put in the file since, if any. */
-  readonly rewritten: string | null;
-}
-
-/** Keeps those values until the next start. Only use it once the data directory is locked. */
-export interface StartValuesStore {
-  /** Returns no values if this incarnation hasn't saved any. */
-  read(): Promise<readonly StartValue[]>;
-  save(values: readonly StartValue[]): Promise<void>;
-}

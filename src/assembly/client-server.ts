@@ -72,7 +72,6 @@ export function createClientServer(
     sharedSettings,
     report,
     membership,
-    startValues: services.startValues,
     clock,
     random,
     readDisk,
@@ -94,7 +93,6 @@ export function createClientServer(
     onWarning: (fields, text) => logger.warn(fields, text),
     onScriptLog: (level, text) => logger[scriptLogLevels[level]!]({ by: 'script' }, text),
   });
-  warnOfRequirepass(served, logger);
   const tlsFor = (port: TlsPort) => tls()?.forPort(served.connections, port) ?? null;
   const machine = { network, changeFiles, loadCredentials, tlsFor };
   const host = { server: served, config, logger, machine, features };
@@ -167,25 +165,6 @@ function respListeners(
     tls: ports.forPort(server.connections, clientPort),
   };
   return [...plain, new RespListener(server, secure)];
-}
-
-/**
- * Warns if a cluster-wide password overrides this node's `requirepass`. It only warns once, because
- * the old password may stay in the configuration file forever.
- */
-function warnOfRequirepass(server: Server, logger: NodeHooks['logger']): void {
-  const { acl, sharedSettings, editedSettings, live } = server;
-  let hasWarned = false;
-  const check = () => {
-    if (hasWarned || editedSettings.isUndecided || !acl.ignoresRequirepass) return;
-    hasWarned = true;
-    logger.warn(
-      "ignoring this node's requirepass, because the default user's password was set for " +
-        'the whole cluster with ACL SETUSER, CONFIG SET or an earlier edit',
-    );
-  };
-  sharedSettings.onSettings(check);
-  live.onRefresh(check);
 }
 
 function rewriteConfig(file: string | null, settings: Settings): string | null {

@@ -161,7 +161,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       broadcast,
       peerRpc,
       membership,
-      startValues: directory.startValuesStore(),
     });
   }
 

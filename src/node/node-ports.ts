@@ -10,14 +10,7 @@ import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { Membership } from '../group/membership.js';
 import type { Release } from '../levels.js';
 import type { Logger } from '../log.js';
-import type {
-  Clock,
-  PeerHello,
-  PeerRefusal,
-  Random,
-  StartValuesStore,
-  Transport,
-} from '../ports.js';
+import type { Clock, PeerHello, PeerRefusal, Random, Transport } from '../ports.js';
 import type { Heap } from '../runtime/heap.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
@@ -43,7 +36,6 @@ export interface NodeServices {
   readonly broadcast: Broadcast;
   readonly peerRpc: RpcEndpoint;
   readonly membership: Membership;
-  readonly startValues: StartValuesStore;
 }
 
 /** The server for clients. */
@@ -92,7 +84,6 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'logStore'
     | 'snapshotStore'
     | 'undoStore'
-    | 'startValuesStore'
     | 'freeBytes'
     | 'readTrust'
     | 'saveTrust'

@@ -9,7 +9,7 @@ import type { UncertainWrites } from '../group/leadership-history.js';
 import type { Membership } from '../group/membership.js';
 import type { CertificateFacts, DiskSpace } from '../group/node-reports.js';
 import type { PeerRpc } from '../group/peer-rpc.js';
-import type { Clock, Random, StartValuesStore } from '../ports.js';
+import type { Clock, Random } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/api/commands.js';
 import { Acl } from './acl/acl.js';
@@ -69,7 +69,6 @@ export interface ServerOptions {
   readonly report: GroupReport;
   readonly membership: Membership;
   readonly settings: SettingsAccess;
-  readonly startValues: StartValuesStore;
   readonly clock: Clock;
   readonly random: Random;
   /** Measures the space on the disk that holds the node's data. Null means that it is unknown. */
@@ -221,6 +220,7 @@ function createParts(options: ServerOptions) {
     nodeId,
     group,
     sharedSettings,
+    report,
     clock,
     random,
     live,

@@ -1,24 +1,72 @@
-/** What it takes to change shared settings, whether by CONFIG SET or by restarts with an edit. */
-import type { GroupReport, SettingPairs } from '../group/group.js';
-import { storedPairs } from '../group/shared-values.js';
+/** How shared settings are converted to and from the log, for CONFIG SET and for edits alike. */
+import type { GroupReport, SettingPairs, SharedSettings } from '../group/group.js';
+import { sharedValue, storedPairs } from '../group/shared-values.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import type { Acl } from './acl/acl.js';
-import { keyEventsSetting, sharedKeyEvents } from './commands/key-events-setting.js';
+import {
+  keyEventsSetting,
+  loggedKeyEvents,
+  sharedKeyEvents,
+} from './commands/key-events-setting.js';
 
 export const passwordSetting = 'requirepass';
 
-/** Returns whether CONFIG SET stores the setting in the log, so that it applies to all nodes. */
-export function isShared(settings: SettingsAccess, name: string): boolean {
-  return name === passwordSetting || name === keyEventsSetting || settings.isClusterWide(name);
+export interface ConversionParts {
+  readonly acl: Acl;
+  readonly report: GroupReport;
+  readonly sharedSettings: SharedSettings;
 }
 
-/** Returns what the log stores for a setting's normalized value. */
-export function pairsToLog(
-  { acl, report }: { readonly acl: Acl; readonly report: GroupReport },
-  name: string,
-  value: string,
-): SettingPairs {
-  if (name === passwordSetting) return acl.settingsForPassword(bytesOfSetting(value));
-  if (name === 'maxmemory') return report.memory.settingsFor(value);
-  return name === keyEventsSetting ? sharedKeyEvents(value) : storedPairs(name, value);
+interface Conversion {
+  /** Returns what the log stores for a normalized value. */
+  toLog(parts: ConversionParts, value: string): SettingPairs;
+  /** Returns the cluster's value, or null if each node uses its own or the log only has a hash. */
+  inForce(parts: ConversionParts): string | null;
+  /** Returns false if an edit of the nodes' configuration must leave the log's value alone. */
+  followsEdits(parts: ConversionParts): boolean;
+}
+
+const usual = (name: string): Conversion => ({
+  toLog: (_parts, value) => storedPairs(name, value),
+  inForce: ({ sharedSettings }) => sharedValue(sharedSettings, name),
+  followsEdits: () => true,
+});
+
+/** The shared settings that aren't simply stored under their names. */
+const conversions = new Map<string, Conversion>([
+  [
+    'maxmemory',
+    {
+      toLog: ({ report }, value) => report.memory.settingsFor(value),
+      inForce: ({ report, sharedSettings }) =>
+        report.memory.isAuto ? 'auto' : sharedValue(sharedSettings, 'maxmemory'),
+      followsEdits: () => true,
+    },
+  ],
+  [
+    passwordSetting,
+    {
+      toLog: ({ acl }, value) => acl.settingsForPassword(bytesOfSetting(value)),
+      inForce: () => null,
+      followsEdits: ({ acl }) => !acl.hasPasswordFromSetUser,
+    },
+  ],
+  [
+    keyEventsSetting,
+    {
+      toLog: (_parts, value) => sharedKeyEvents(value),
+      inForce: ({ sharedSettings }) => loggedKeyEvents(sharedSettings),
+      // Until a client sets it, each node simply uses its own value.
+      followsEdits: ({ sharedSettings }) => loggedKeyEvents(sharedSettings) !== null,
+    },
+  ],
+]);
+
+/** Returns whether CONFIG SET stores the setting in the log, so that it applies to all nodes. */
+export function isShared(settings: SettingsAccess, name: string): boolean {
+  return conversions.has(name) || settings.isClusterWide(name);
+}
+
+export function conversionOf(name: string): Conversion {
+  return conversions.get(name) ?? usual(name);
 }

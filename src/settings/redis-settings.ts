@@ -144,12 +144,8 @@ export class RedisSettings implements SettingsAccess {
     return this.own.configured;
   }
 
-  get mistakes(): ReadonlyMap<string, string> {
-    return this.own.mistakes;
-  }
-
-  get changes(): ReadonlyMap<string, string> {
-    return this.own.changes;
+  defaultValue(name: string): string {
+    return metSettings.get(currentName(name))?.default ?? this.own.defaultValue(name);
   }
 
   requested(name: string): string | null {

@@ -7,12 +7,10 @@ export interface SettingsAccess {
   redisValue(name: string): string | null;
   /** The values from flags, the environment and the file. CONFIG SET doesn't change them. */
   readonly configured: ReadonlyMap<string, string>;
-  /** An error text for each configured value that CONFIG SET would refuse (prefix-lists.ts). */
-  readonly mistakes: ReadonlyMap<string, string>;
-  /** The values that CONFIG REWRITE saves, because they have changed since the start. */
-  readonly changes: ReadonlyMap<string, string>;
   /** Returns the text that this node was last given for a setting, before it was normalized. */
   requested(name: string): string | null;
+  /** Returns the value that a setting has unless it is configured. */
+  defaultValue(name: string): string;
   list(): readonly string[];
   /** Sets the value. Returns an error text, or null if it is in effect. */
   set(name: string, value: string): string | null;

@@ -139,7 +139,9 @@ export class Settings implements SettingsAccess {
     this.values.set(name, parsed.value);
     this.requests.set(name, value);
     this.unchecked.add(name);
-    if (changed && !setting.clusterWide) this.setWhileRunning.add(name);
+    // The log keeps these. The password also has no place in a file that everyone may read.
+    const isLogged = setting.clusterWide || name === 'requirepass';
+    if (changed && !isLogged) this.setWhileRunning.add(name);
     if (changed) for (const run of this.watchers.get(name) ?? []) run(parsed.value);
     return null;
   }
@@ -167,6 +169,10 @@ export class Settings implements SettingsAccess {
   /** Replaces a setting's default with a value detected at startup, which must be valid. */
   adopt(name: string, value: string): void {
     this.values.set(name, value);
+  }
+
+  defaultValue(name: string): string {
+    return byName.get(name)?.default ?? '';
   }
 
   /** Settings of this node that CONFIG SET has changed, in the format of CONFIG GET. */

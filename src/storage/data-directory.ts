@@ -14,12 +14,11 @@
  *   backup-place               where the node last wrote backups, if it writes any
  *   trust                      exists once the node has received a snapshot from a peer, or its
  *                              state has differed from its peers' state
- *   start-values               digests of the shared settings that the node was last started with
  *   unfinished                 exists while the contents are being replaced (rebuild.ts)
  */
 
 import { utimes } from 'node:fs';
-import { mkdir, stat } from 'node:fs/promises';
+import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { assert, TgError, writeFailed } from '../errors.js';
 import type {
@@ -27,8 +26,6 @@ import type {
   LogStore,
   OnShorterLog,
   SnapshotStore,
-  StartValue,
-  StartValuesStore,
   Trust,
   UndoStore,
 } from '../ports.js';
@@ -169,7 +166,9 @@ export class DataDirectory {
     this.databases = await lock(dir, this.options, (bytes) => progress?.addLoaded(bytes));
     // Another process may have voted, or replaced the contents, before the lock was taken.
     this.identityFile = this.databases.identity;
-    if (this.identity.incarnation === incarnation) return;
+    // 0.15.0 kept a digest of the password in this file.
+    if (this.identity.incarnation === incarnation)
+      return rm(path.join(dir, 'start-values'), { force: true });
     await this.close();
     throw usedByAnother(dir);
   }
@@ -235,19 +234,6 @@ export class DataDirectory {
   saveTrust({ copiedIndex, copiedFrom, wrongIndex }: Trust): Promise<void> {
     const fields = [this.identity.incarnation, copiedIndex, wrongIndex, copiedFrom];
     return writeSealedFile(path.join(this.dir, 'trust'), fields, { sync: this.fsync });
-  }
-
-  /** Like `trust`, the file doesn't count if it is from another incarnation. */
-  startValuesStore(): StartValuesStore {
-    const file = path.join(this.dir, 'start-values');
-    return {
-      read: async () => {
-        const fields = await readSealedFile(file);
-        return fields?.[0] === this.identity.incarnation ? (fields[1] as StartValue[]) : [];
-      },
-      save: (values) =>
-        writeSealedFile(file, [this.identity.incarnation, values], { sync: this.fsync }),
-    };
   }
 
   freeBytes(): Promise<number> {

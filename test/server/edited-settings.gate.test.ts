@@ -1,9 +1,13 @@
 /** A shared setting that was edited in the nodes' configuration takes effect through restarts. */
 import { describe, expect, it } from 'vitest';
 import type { Notice } from '../../src/group/node-reports.js';
-import { pass, startCluster, startNode, until } from '../harness/scenario/index.js';
+import { newestLevel, oldestPeer } from '../../src/levels.js';
+import { hashPassword } from '../../src/server/acl/passwords.js';
+import { backupOf } from '../harness/scenario/backups.js';
+import { pass, placeCluster, startCluster, startNode, until } from '../harness/scenario/index.js';
 import type { ScenarioNode } from '../harness/scenario/scenario-node.js';
 import { startShards } from '../harness/scenario/shards.js';
+import { stopAndForgetConfiguration } from '../harness/scenario/situations.js';
 import { byTier } from '../harness/tiers/by-tier.js';
 
 type Edit = Record<string, string | undefined>;
@@ -60,9 +64,6 @@ describe('an edit', () => {
     await restart([n2], { 'keep-prefixes': 'a:' });
     expect(await valueAt(n3, 'keep-prefixes')).toBe('');
     expect(noticesOf(n1, 'ignored-setting')).toHaveLength(1);
-    expect(noticesOf(n1, 'pending-edit')).toMatchObject([
-      { cause: expect.stringContaining('a majority of the voters') },
-    ]);
     await restart([n3], { 'keep-prefixes': 'b: a:' });
     for (const node of all) {
       expect(await valueAt(node, 'keep-prefixes')).toBe('b: a:');
@@ -129,19 +130,29 @@ describe('an edit', () => {
     expect(await valueAt(n3, 'maxkeys')).toBe('200');
   });
 
-  it("doesn't count a learner until it is promoted, or a node's first start", async () => {
+  it("doesn't count a learner, and a change of voters only moves the baseline", async () => {
     const { cluster, n1, n2 } = await start();
     const n4 = cluster.place({ ...cluster.joining(), learner: 'yes', maxkeys: '7' });
     await n4.start();
     await pass(5000);
     await restart([n2, n4], { maxkeys: '100' });
-    expect(await valueAt(n1, 'maxkeys')).toBe('0');
     await n1.command('TGCACHE', 'MEMBER', 'PROMOTE', 'n4');
-    await pass(5000);
-    expect(await valueAt(n1, 'maxkeys')).toBe('0');
     await n1.command('TGCACHE', 'MEMBER', 'REMOVE', 'n3');
     await pass(5000);
-    expect(await valueAt(n1, 'maxkeys')).toBe('100');
+    expect(await valueAt(n1, 'maxkeys')).toBe('0');
+    expect(noticesOf(n2, 'ignored-setting')).toHaveLength(1);
+    expect(n1.machine.clusterSetting('configured/n3')).toBeNull();
+    await restart([n2, n4], { maxkeys: '200' });
+    expect(await valueAt(n1, 'maxkeys')).toBe('200');
+  });
+
+  it('applies a value that CONFIG SET has once tried, along with the rest', async () => {
+    const node = await startNode({ 'maxmemory-policy': 'allkeys-tlru' });
+    for (const policy of ['reloadable-tlru', 'allkeys-tlru'])
+      await node.command('CONFIG', 'SET', 'maxmemory-policy', policy);
+    await restart([node], { 'maxmemory-policy': 'reloadable-tlru', maxkeys: '5' });
+    expect(await valueAt(node, 'maxmemory-policy')).toBe('reloadable-tlru');
+    expect(await valueAt(node, 'maxkeys')).toBe('5');
   });
 
   it('waits with a higher maxmemory until every voter has the memory for it', async () => {
@@ -184,14 +195,14 @@ describe('nothing changes', () => {
   });
 
   it('at the first start after an upgrade, but the next edit counts', async () => {
-    const { n1, all } = await start();
+    const { cluster, n1, all } = await start();
+    await stopAndForgetConfiguration(cluster);
     for (const node of all) {
-      await node.stop();
-      node.disk.startValues = [];
       edit(node, { maxkeys: '100' });
       await node.start();
       await pass(5000);
     }
+    expect(noticesOf(n1, 'ignored-setting')).toHaveLength(1);
     await restart(all);
     expect(await valueAt(n1, 'maxkeys')).toBe('0');
     await restart(all, { maxkeys: '200' });
@@ -205,17 +216,35 @@ describe('nothing changes', () => {
       for (const maxkeys of ['1', '2', '100']) await restart([node], { maxkeys });
     }
     expect(await valueAt(n1, 'maxkeys')).toBe('300');
-    expect(n1.machine.clusterSettings('edit-vote/')).toEqual([]);
   });
 
-  it('for the votes of another cluster, such as those in a restored backup', async () => {
-    const { n1, n2, n3 } = await start();
-    await restart([n2], { maxkeys: '100' });
-    const [name, vote] = n1.machine.clusterSettings('edit-vote/')[0]!;
-    const foreign = JSON.stringify({ ...JSON.parse(vote), cluster: 'another' });
-    await n1.server.sharedSettings.changeSettings([[name, foreign]]);
-    await restart([n3], { maxkeys: '100' });
-    expect(await valueAt(n1, 'maxkeys')).toBe('0');
+  it('when a line is missing for one start, and then returns', async () => {
+    const node = await startNode({ maxkeys: '100' });
+    await node.command('CONFIG', 'SET', 'maxkeys', '300');
+    await restart([node], { maxkeys: undefined });
+    expect(warningsOf(node)).toEqual([]);
+    await restart([node], { maxkeys: '100' });
+    expect(await valueAt(node, 'maxkeys')).toBe('300');
+  });
+
+  it('when all voters lose a line, but a notice says how to reset its value', async () => {
+    const { n1, n2, n3 } = await start({ 'max-ttl': '60' });
+    await restart([n1, n2], { 'max-ttl': undefined });
+    expect(noticesOf(n1, 'leftover-setting')).toEqual([]);
+    await restart([n3], { 'max-ttl': undefined });
+    expect(noticesOf(n1, 'leftover-setting')).toMatchObject([
+      { remedy: expect.stringContaining("CONFIG SET max-ttl '0'") },
+    ]);
+    expect(n3.log.filter(({ text }) => text.includes("max-ttl '60' is still in"))).toHaveLength(1);
+    await n1.command('CONFIG', 'SET', 'max-ttl', '0');
+    expect(noticesOf(n1, 'leftover-setting')).toEqual([]);
+  });
+
+  it('in the log at an ordinary start', async () => {
+    const { n1, n2 } = await start({ maxkeys: '100' });
+    const { settingsVersion } = n1.machine;
+    await restart([n2]);
+    expect(n1.machine.settingsVersion).toBe(settingsVersion);
   });
 });
 
@@ -231,54 +260,81 @@ describe('CONFIG SET', () => {
     expect(noticesOf(n3, 'pending-edit')).toEqual([]);
   });
 
-  it.each(['100', '300'])('of %s cancels a pending edit for its whole rollout', async (value) => {
-    const { n1, n2, n3, all } = await start({ maxkeys: '100' });
+  it('is overridden by an edit that reaches its majority later', async () => {
+    const { n1, n2, n3 } = await start({ maxkeys: '100' });
     await restart([n1], { maxkeys: '200' });
-    await n3.command('CONFIG', 'SET', 'maxkeys', value);
-    await restart([n2, n3], { maxkeys: '200' });
-    expect(await valueAt(n1, 'maxkeys')).toBe(value);
-    await restart(all, { maxkeys: '100' });
-    expect(await valueAt(n1, 'maxkeys')).toBe(value);
-    await restart([n3, n2], { maxkeys: '200' });
+    await n3.command('CONFIG', 'SET', 'maxkeys', '300');
+    await restart([n2], { maxkeys: '200' });
     expect(await valueAt(n1, 'maxkeys')).toBe('200');
   });
+});
 
-  it("cancels an edit through an older release's node, which only logs the value", async () => {
-    const { n1, n2, n3 } = await start();
-    await restart([n2], { maxkeys: '200' });
-    await n1.server.sharedSettings.changeSettings([['maxkeys', '300']]);
-    await pass(5000);
-    await restart([n3, n1], { maxkeys: '200' });
-    expect(await valueAt(n1, 'maxkeys')).toBe('300');
-  });
+it("0.15.0's digests of earlier values are deleted once the level has risen", async () => {
+  const node = (await startCluster({ nodes: 1, level: oldestPeer.level })).leader;
+  const old = ['settled-edits/requirepass', 'edit-vote/requirepass/n1'];
+  await node.server.sharedSettings.changeSettings(old.map((name) => [name, '[]']));
+  node.sim.level = newestLevel();
+  await restart([node]);
+  const stored = () => old.map((name) => node.machine.clusterSetting(name));
+  expect(stored()).toEqual(['[]', '[]']);
+  await node.command('TGCACHE', 'RAISE-LEVEL');
+  await pass(2500);
+  expect(stored()).toEqual([null, null]);
+});
 
-  it("isn't overridden by the rest of a rollout whose value was already in force", async () => {
-    const { n1, n2, n3 } = await start();
-    await n1.command('CONFIG', 'SET', 'maxkeys', '200');
-    await restart([n1], { maxkeys: '200' });
-    await n1.command('CONFIG', 'SET', 'maxkeys', '300');
-    await restart([n2, n3], { maxkeys: '200' });
-    expect(await valueAt(n1, 'maxkeys')).toBe('300');
-  });
-
-  it("isn't overridden by an earlier one's value that was copied to the file", async () => {
-    const node = await startNode({ maxmemory: '10mb', requirepass: 'a' });
-    await pass(1500);
-    await withPassword(node, 'a', 'CONFIG', 'SET', 'maxmemory', '20mb', 'requirepass', 'b');
-    await withPassword(node, 'b', 'CONFIG', 'SET', 'maxmemory', '1000', 'requirepass', 'c');
-    await restart([node], { maxmemory: '20mb', requirepass: 'b' });
-    expect(await accepted(node, 'a', 'b', 'c')).toEqual(['c']);
-    expect(node.machine.keyspace.maxmemory).toBe(1000);
-  });
-
-  it("isn't overridden by a value that CONFIG REWRITE has put in the file", async () => {
+describe('a restore', () => {
+  async function backUpWith(change: (node: ScenarioNode) => Promise<unknown>) {
     const node = await startNode({ requirepass: 'first' });
-    await withPassword(node, 'first', 'CONFIG', 'SET', 'requirepass', 'second');
-    // A scenario has no files, so this does what CONFIG REWRITE does after it has written one.
-    node.server.editedSettings.fileRewritten(node.settings.changes);
-    await withPassword(node, 'second', 'CONFIG', 'SET', 'requirepass', 'third');
-    await restart([node], { requirepass: 'second' });
-    expect(await accepted(node, 'first', 'second', 'third')).toEqual(['third']);
+    await change(node);
+    await pass(2500);
+    const backup = await backupOf(node);
+    node.crash();
+    return backup;
+  }
+
+  /** Also returns the passwords that the node has accepted at any time. */
+  async function restore(backup: Uint8Array[], set: Record<string, string>) {
+    const cluster = placeCluster({ nodes: 1, set: { 'restore-from': 'file', ...set } });
+    const node = cluster.node('n1');
+    node.sim.backup = backup;
+    await node.start();
+    const everAccepted = new Set<string>();
+    await until(() => {
+      const isServing = node.server.sharedSettings.settingsKnown === 'current';
+      for (const password of ['saved', 'current']) {
+        if (isServing && node.server.acl.passwordLogin('default', password))
+          everAccepted.add(password);
+      }
+      return isServing && !node.server.editedSettings.isUndecided;
+    });
+    await pass(5000);
+    return { node, everAccepted: [...everAccepted] };
+  }
+
+  const edited = (node: ScenarioNode) => restart([node], { requirepass: 'saved' });
+
+  it("replaces a configured password with the restoring node's, and never accepts it", async () => {
+    const { node, everAccepted } = await restore(await backUpWith(edited), {
+      requirepass: 'current',
+    });
+    expect(everAccepted).toEqual(['current']);
+    expect(await accepted(node, 'saved', 'current')).toEqual(['current']);
+    expect(JSON.stringify(node.machine.clusterSettings(''))).not.toContain(hashPassword('saved'));
+  });
+
+  it('keeps a configured password if the restoring node has none', async () => {
+    const { node } = await restore(await backUpWith(edited), {});
+    expect(await accepted(node, 'saved', 'first')).toEqual(['saved']);
+  });
+
+  it.each([
+    ['CONFIG', 'SET', 'requirepass', 'saved'],
+    ['ACL', 'SETUSER', 'default', 'resetpass', '>saved'],
+  ])('keeps a password from %s %s, with a notice', async (...words) => {
+    const backup = await backUpWith((node) => withPassword(node, 'first', ...words));
+    const { node } = await restore(backup, { requirepass: 'current' });
+    expect(await accepted(node, 'saved', 'current')).toEqual(['saved']);
+    expect(noticesOf(node, 'ignored-setting')).toHaveLength(1);
   });
 });
 
@@ -290,11 +346,13 @@ describe('requirepass', () => {
     for (const node of all) expect(await accepted(node, ...passwords)).toEqual(['pw-second']);
     await restart([n1], { requirepass: 'pw-third' });
     for (const node of all) expect(await accepted(node, ...passwords)).toEqual(['pw-second']);
-    const stored = [n1.disk.startValues, n1.machine.clusterSettings(''), n1.log];
+    const stored = [n1.machine.clusterSettings(''), n1.log];
     await restart([n2], { requirepass: 'pw-third' });
     for (const node of all) expect(await accepted(node, ...passwords)).toEqual(['pw-third']);
     expect(JSON.stringify([stored, n3.machine.clusterSettings(''), n2.log])).not.toContain('pw-');
-    expect(warningsOf(n2).filter((text) => text.includes('requirepass'))).toHaveLength(1);
+    expect(warningsOf(n1).filter((text) => text.includes('requirepass'))).toHaveLength(1);
+    for (const earlier of ['pw-first', 'pw-second'])
+      expect(JSON.stringify(n3.machine.clusterSettings(''))).not.toContain(hashPassword(earlier));
     await restart(all, { requirepass: undefined });
     expect(await accepted(n1, ...passwords)).toEqual(['pw-third']);
   });
@@ -329,7 +387,7 @@ describe('with shards that share their settings', () => {
     return [a.leader, b.leader] as const;
   }
 
-  it("reaches all shards, and a later shard's restart doesn't repeat it", async () => {
+  it('reaches all shards, and only a later edit of another shard repeats it', async () => {
     const [a, b] = await startTwo();
     const set = { 'keep-prefixes': 'lock:', maxkeys: '100' };
     await restart([b], set);
@@ -338,9 +396,11 @@ describe('with shards that share their settings', () => {
       '0',
     ]);
     await b.command('CONFIG', 'SET', 'keep-prefixes', 'job:');
+    await restart([a, b]);
+    expect(await valueAt(a, 'keep-prefixes')).toBe('job:');
     await restart([a], set);
     for (const node of [a, b]) {
-      expect(await valueAt(node, 'keep-prefixes')).toBe('job:');
+      expect(await valueAt(node, 'keep-prefixes')).toBe('lock:');
       expect(await valueAt(node, 'maxkeys')).toBe('100');
     }
   });

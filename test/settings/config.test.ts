@@ -295,6 +295,12 @@ describe('a password', () => {
 });
 
 describe('live changes', () => {
+  it('leaves the password and the shared settings out of what CONFIG REWRITE saves', () => {
+    const settings = new Settings();
+    for (const name of ['requirepass', 'maxkeys', 'maxclients']) settings.set(name, '20');
+    expect([...settings.changes]).toEqual([['maxclients', '20']]);
+  });
+
   it('takes valid values, prints them in bytes, and calls the watchers of that name', () => {
     const settings = new Settings();
     const seen: string[] = [];

@@ -23,6 +23,7 @@ import type { AclClient } from './acl-client.js';
 import { AclCommands, type ListedCommand } from './acl-commands.js';
 import { faultText } from './acl-fault.js';
 import { type AclEvent, AclLog } from './acl-log.js';
+import { ConfiguredPassword } from './configured-password.js';
 import { Confirmations } from './confirmations.js';
 import { denialText, execDenialText, mayWhileLoading } from './denials.js';
 import { LateLogins } from './late-logins.js';
@@ -61,6 +62,7 @@ export interface AclParts {
   readonly nodeId: string;
   readonly group: Group;
   readonly sharedSettings: SharedSettings;
+  readonly report: { readonly clusterId: string | null };
   readonly live: {
     readonly requirepassHash: string | null;
     readonly certificateUserPart: string;
@@ -89,6 +91,7 @@ export class Acl {
   readonly log: AclLog;
   readonly commands: AclCommands;
   readonly defaultUser: User;
+  readonly configuredPassword: ConfiguredPassword;
   readonly tokens: Tokens;
   readonly logouts: Logouts;
   /** The login of clients that haven't authenticated. It holds while no password is required. */
@@ -116,6 +119,14 @@ export class Acl {
     this.logouts = new Logouts(sharedSettings);
     this.defaultUser = storedUser('default', defaultRules, this.commands);
     this.users.set('default', this.defaultUser);
+    this.configuredPassword = new ConfiguredPassword({
+      sharedSettings,
+      report: parts.report,
+      sharedHash: () => {
+        const isByRequirepass = sharedSettings.clusterSetting(passwordIsShared) === byRequirepass;
+        return (isByRequirepass && this.defaultUser.passwords[0]) || null;
+      },
+    });
     this.openLogin = { user: this.defaultUser, isOpen: true, holds: () => this.defaultIsOpen };
     this.confirmations = new Confirmations(parts);
     this.lateLogins = new LateLogins(parts);
@@ -173,14 +184,18 @@ export class Acl {
   get ignoresRequirepass(): boolean {
     const { requirepassHash } = this.parts.live;
     if (requirepassHash === null || !this.sharesDefaultPassword) return false;
-    return !this.defaultUser.passwords.includes(requirepassHash);
+    return !this.passwordsOf(this.defaultUser).passwords.includes(requirepassHash);
   }
 
   /** Returns the passwords that this node accepts, including `requirepass` where it applies. */
   passwordsOf(user: User): Passwords {
     const { requirepassHash } = this.parts.live;
     const counts = user === this.defaultUser && requirepassHash !== null;
-    if (!counts || this.sharesDefaultPassword) return user;
+    if (!counts) return user;
+    // The log gets this node's password shortly, but the backup's mustn't work in the meantime.
+    if (this.configuredPassword.isRestored)
+      return { noPassword: false, passwords: [requirepassHash] };
+    if (this.sharesDefaultPassword) return user;
     return { noPassword: false, passwords: [...new Set([requirepassHash, ...user.passwords])] };
   }
 
@@ -476,7 +491,7 @@ export class Acl {
       const digest = isShared ? digestOfRules(rules, stored) : '';
       return [
         [settingOf(name), stored],
-        ...(sharesPassword ? [sharedPassword] : []),
+        ...(sharesPassword ? [sharedPassword, ...this.configuredPassword.forget()] : []),
         ...(digest === (last ?? '') ? [] : [[lastRulesSetting(name), digest] as const]),
       ];
     });
@@ -499,6 +514,7 @@ export class Acl {
     return [
       [settingOf(user.name), storedRules(user)],
       [passwordIsShared, byRequirepass],
+      ...this.configuredPassword.forget(),
     ];
   }
 

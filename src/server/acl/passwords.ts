@@ -1,11 +1,16 @@
 /** Hashes and compares passwords. As in Redis, they are stored as SHA-256 in hexadecimal. */
 
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { createHash, scryptSync, timingSafeEqual } from 'node:crypto';
 import type { Random } from '../../ports.js';
 
 /** `password` is latin1 text, with one character per byte. */
 export function hashPassword(password: string): string {
   return createHash('sha256').update(password, 'latin1').digest('hex');
+}
+
+/** Hashes a password for comparisons only, so that a backup makes guessing it expensive. */
+export function hashPasswordSlowly(password: string, salt: string): string {
+  return scryptSync(Buffer.from(password, 'latin1'), salt, 32).toString('hex');
 }
 
 export function isPasswordHash(text: string): boolean {

@@ -17,12 +17,11 @@ import {
 import type { Acl } from '../acl/acl.js';
 import { isUncertain } from '../acl/acl-changes.js';
 import type { Client } from '../clients/client.js';
-import type { EditedSettings } from '../edited-settings.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
-import { isShared, pairsToLog, passwordSetting } from '../shared-change.js';
+import { conversionOf, isShared, passwordSetting } from '../shared-change.js';
 import { adoptKeyEvents, followKeyEvents, keyEventsSetting } from './key-events-setting.js';
 
 export interface ConfigCommandParts {
@@ -35,7 +34,6 @@ export interface ConfigCommandParts {
   readonly settings: SettingsAccess;
   readonly live: LiveSettings;
   readonly acl: Acl;
-  readonly editedSettings: EditedSettings;
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
   readonly onNotice: (fields: object, text: string) => void;
@@ -118,12 +116,10 @@ export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
 }
 
 /** Writes the settings of this node to the file. Shared settings are stored in the log. */
-function rewrite(parts: ConfigCommandParts, reply: ReplySink): void {
-  const { configFile, rewriteConfig, editedSettings, settings } = parts;
+function rewrite({ configFile, rewriteConfig }: ConfigCommandParts, reply: ReplySink): void {
   if (configFile === null) return reply.error('ERR The server is running without a config file');
   const error = rewriteConfig();
   if (error !== null) return reply.error(`ERR Rewriting config file: ${error}`);
-  editedSettings.fileRewritten(settings.changes);
   reply.ok();
 }
 
@@ -249,7 +245,7 @@ async function share(
   const outcome = await acl.change(client, args, () =>
     [...values].flatMap(([name, normalized]) => {
       const value = name === password?.name ? password.value : normalized;
-      return [...pairsToLog(parts, name, value), ...parts.editedSettings.override(name, value)];
+      return conversionOf(name).toLog(parts, value);
     }),
   );
   if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);

@@ -5,7 +5,6 @@
 
 import { finding } from '../../group/findings.js';
 import type { Finding, Notice } from '../../group/node-reports.js';
-import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { EditedSettings } from '../edited-settings.js';
 import type { Extensions } from '../extensions.js';
@@ -15,7 +14,6 @@ import { findNotices, findSmallDisk, type NoticeParts } from './notices.js';
 import { withRefusals } from './refused-peers.js';
 
 interface DiagnosisParts extends CheckedParts, Omit<NoticeParts, 'group'> {
-  readonly acl: Pick<Acl, 'log'>;
   readonly editedSettings: Pick<EditedSettings, 'notices' | 'isUndecided'>;
   readonly extensions: Pick<Extensions, 'all'>;
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;

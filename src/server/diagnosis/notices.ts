@@ -1,34 +1,24 @@
 /** Finds settings that may not do what an operator expects. Features add their own notices. */
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
 import { evictPrefixes, isFormed, sharedValue } from '../../group/shared-values.js';
 import { MiB } from '../../limits.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { policySetting } from '../../statemachine/api/admission.js';
 import type { MachineUsage } from '../metrics/machine-usage.js';
+import { type ConversionParts, conversionOf, isShared } from '../shared-change.js';
 
-export interface NoticeParts {
+export interface NoticeParts extends ConversionParts {
   readonly nodeId: string;
   readonly group: Pick<Group, 'keyspace' | 'health'>;
   readonly machineUsage: Pick<MachineUsage, 'disk'>;
-  readonly report: GroupReport;
   readonly settings: SettingsAccess;
-  readonly sharedSettings: SharedSettings;
-}
-
-/** Returns the cluster-wide value that overrides this node's setting, or null. */
-function overriding(parts: NoticeParts, name: string): string | null {
-  const { settings, sharedSettings, report } = parts;
-  if (name === 'maxmemory' && report.memory.isAuto) return 'auto';
-  if (settings.isClusterWide(name)) return sharedValue(sharedSettings, name);
-  // This setting is shared from the first CONFIG SET on, and each node then adopts that value.
-  return name === 'notify-keyspace-events' ? settings.redisValue(name) : null;
 }
 
 /** Reports configured values that the cluster overrides. */
 function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
   for (const [name, configured] of parts.settings.configured) {
-    const used = overriding(parts, name);
+    const used = isShared(parts.settings, name) ? conversionOf(name).inForce(parts) : null;
     if (used === null || used === configured) continue;
     yield {
       check: 'ignored-setting',
@@ -39,6 +29,15 @@ function* ignoredSettings(parts: NoticeParts): Iterable<Notice> {
         'configuration file.',
     };
   }
+  if (!parts.acl.ignoresRequirepass) return;
+  yield {
+    check: 'ignored-setting',
+    nodes: [parts.nodeId],
+    cause:
+      'The configured requirepass is ignored: the cluster uses another password, which was set ' +
+      'for all nodes or restored from a backup.',
+    remedy: "Change the cluster's password with CONFIG SET requirepass, or correct this node's.",
+  };
 }
 
 /** Reports a Redis policy that tgcache lacks. */

@@ -49,6 +49,9 @@ export const relatedFindings: Readonly<Record<string, Check>> = {
 export const notices = {
   'ignored-setting':
     "A node was started with a value for a shared setting that differs from the cluster's value.",
+  'leftover-setting':
+    "A shared setting was removed from every voter's configuration, but its value is still in " +
+    'force.',
   'pending-edit':
     'A node was restarted with an [edited shared ' +
     "setting](../operate/configuration.md#edit-a-shared-setting) that isn't in force yet.",

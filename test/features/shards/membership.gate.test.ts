@@ -1,4 +1,5 @@
 /** Shards are added, removed, restored and given up. */
+
 import { expect, it } from 'vitest';
 import { restored } from '../../../src/statemachine/parts/shards/repair.js';
 import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
@@ -12,6 +13,7 @@ import {
   stateOf,
   statusAt,
 } from '../../harness/scenario/shards.js';
+import { stopAndForgetConfiguration } from '../../harness/scenario/situations.js';
 
 const one = { nodes: 1 };
 const shard = ({ leader }: Cluster, ...words: string[]) =>
@@ -82,8 +84,7 @@ it('needs the same requirepass, and reports when it differs later', async () => 
   /** The node is like one that has had this password since its first start. */
   const startWithPassword = async (cluster: Cluster) => {
     const node = cluster.leader;
-    await node.stop();
-    node.disk.startValues = [];
+    await stopAndForgetConfiguration(cluster);
     node.given = { ...node.given, requirepass: 'pw' };
     await node.start();
     await cluster.ready();

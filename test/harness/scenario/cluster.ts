@@ -226,6 +226,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   await Promise.all(cluster.nodes.map((node) => node.start()));
   await cluster.changeLeader(cluster.nodes[0]);
   await until(() => cluster.nodes.every(({ group, sim }) => group.level === sim.level));
+  // Until a node has logged its configuration, a restart with another one isn't an edit.
+  await until(() => cluster.nodes.every(({ server }) => !server.editedSettings.isUndecided));
   await cluster.ready();
   return cluster;
 }

@@ -94,3 +94,13 @@ export async function startMixed(level: number, set: Given = {}): Promise<Cluste
   await cluster.ready();
   return cluster;
 }
+
+/** Makes the next configuration of these nodes count as their first, as after an upgrade. */
+export async function stopAndForgetConfiguration(cluster: Cluster): Promise<void> {
+  const { sharedSettings } = cluster.leader.server;
+  // Keep the nodes from logging their records again.
+  for (const { server } of cluster.nodes) Object.assign(server.editedSettings, { isBusy: true });
+  const records = sharedSettings.clusterSettings('configured');
+  await sharedSettings.changeSettings(records.map(([name]) => [name, '']));
+  for (const node of cluster.nodes) await node.stop();
+}

@@ -12,7 +12,6 @@ import type {
   SnapshotSpool,
   SnapshotStore,
   SnapshotWriter,
-  StartValue,
   Trust,
 } from '../../../src/ports.js';
 import type { LogWrite } from '../../../src/raft/effects.js';
@@ -44,7 +43,6 @@ export class SimDisk {
   /** When the node last knew a leader, in Unix ms. Null if it never has. */
   lastLeaderMs: number | null = null;
   trust: Trust = { copiedIndex: 0, copiedFrom: null, wrongIndex: 0 };
-  startValues: readonly StartValue[] = [];
   snapshots = 0;
   /** The maximum delay of an operation in ms. */
   delayMs = 1;

@@ -437,12 +437,6 @@ export class SimNode {
       logStore: () => new SimLogStore(disk, life),
       snapshotStore: async () => new SimSnapshotStore(disk, life),
       undoStore: () => disk.memory.undo,
-      startValuesStore: () => ({
-        read: async () => disk.startValues,
-        save: async (values) => {
-          if (life.alive) disk.startValues = values;
-        },
-      }),
       freeBytes: async () => Math.max(0, disk.memory.freeBytes),
       readTrust: async () => disk.trust,
       saveTrust: (trust) =>

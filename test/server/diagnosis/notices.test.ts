@@ -42,11 +42,10 @@ it('names a shared setting that is ignored, once for all nodes', async () => {
   });
   expect(await noticesAt(leader)).toEqual([]);
   await pass(1500);
-  for (const node of nodes.slice(1)) {
-    // As at the first start after an upgrade, the node can't tell that the value is an edit.
-    node.disk.startValues = [];
-    await restart(node, { 'keep-prefixes': 'lock:' });
-  }
+  for (const node of nodes.slice(1)) await restart(node, { 'keep-prefixes': 'lock:' });
+  await leader.command('CONFIG', 'SET', 'keep-prefixes', '');
+  nodes[1]!.log.length = 0;
+  await restart(nodes[1]!, {});
   const cause = "The configured keep-prefixes 'lock:' is ignored: the cluster uses ''.";
   const notices = await noticesAt(leader);
   expect(notices).toMatchObject([{ nodes: ['n2', 'n3'], cause }]);

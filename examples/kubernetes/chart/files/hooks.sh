@@ -84,6 +84,24 @@ check_rollback() {
   grep -qxF -- "$2 $3" <<<"${DEPLOYED:-}" || check_evictions "$@" 'roll back with --no-hooks'
 }
 
+# An upgrade sets its values with CONFIG SET before it restarts the pods. If its rollout then failed,
+# a majority still has the earlier values in its configuration, and restarts wouldn't apply them.
+# If they can't be set now, such as a maxmemory that needs the earlier memory, the restarts do.
+set_rolled_back() {
+  local name=$1 words=() pod
+  shift
+  while (($# > 0)); do
+    grep -qxF -- "$1 $2" <<<"${DEPLOYED_SETTINGS:-$1 $2}" || words+=("$1" "$2")
+    shift 2
+  done
+  ((${#words[@]} > 0)) || return 0
+  for pod in "$name"-{0,1,2}; do
+    REDISCLI_AUTH=$TGCACHE_REQUIREPASS timeout 30 \
+      redis-cli -e -h "$pod.$name-peers.$DOMAIN" -p 7001 "${tls[@]}" config set "${words[@]}" && return
+  done
+  echo "$name did not accept 'config set ${words[*]}'. Check these settings after the rollback" >&2
+}
+
 set_shared() { send "$1" config set "${@:2}"; }
 
 add_voter() { run_at "$1" member add "$1-$2=$1-$2.$1-peers:17001"; }

@@ -72,6 +72,16 @@ is empty for `helm template`, whose output is never rolled back by Helm.
       {{- $rollback = printf "check_rollback %s %s %s" $name $key (replace "'" "'\\''" $value | squote) | append $rollback }}
     {{- end }}
   {{- end }}
+  {{- $sharedLines := list }}
+  {{- $sharedWords := list }}
+  {{- range $key, $default := omit (.Files.Get "files/shared-settings.yaml" | fromYaml) "databases" }}
+    {{- $value := regexReplaceAll "\\s+" (dig $key $default $settings | trim) " " }}
+    {{- $sharedLines = print $key " " $value | append $sharedLines }}
+    {{- if get $settings $key | trim }}{{ $sharedWords = concat $sharedWords (list $key (replace "'" "'\\''" $value | squote)) }}{{ end }}
+  {{- end }}
+  {{- range $name := $sets }}
+    {{- $rollback = printf "set_rolled_back %s %s" $name (join " " $sharedWords) | append $rollback }}
+  {{- end }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -79,6 +89,7 @@ metadata:
   {{- include "tgcache.metadata" (dict "root" $ "name" $deployed) | nindent 2 }}
 data:
   limits: {{ join "\n" $lines | quote }}
+  settings: {{ join "\n" $sharedLines | quote }}
 {{- end }}
 
 {{- $hooks := dict "prepare" "pre-install,pre-upgrade" "setup" "post-install,post-upgrade" "rollback" "pre-rollback" }}
@@ -110,6 +121,9 @@ spec:
             - name: DEPLOYED
               valueFrom:
                 configMapKeyRef: { name: {{ quote $deployed }}, key: limits, optional: true }
+            - name: DEPLOYED_SETTINGS
+              valueFrom:
+                configMapKeyRef: { name: {{ quote $deployed }}, key: settings, optional: true }
             {{- end }}
             {{- if and $values.monitoring.enabled (eq $job "setup") }}
             - name: MONITORING_PASSWORD

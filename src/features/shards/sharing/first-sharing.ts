@@ -10,7 +10,7 @@ import { tokenPrefix } from '../../../server/acl/tokens.js';
 import { historyPrefix } from '../../../server/acl/user-history.js';
 import { userNameOf } from '../../../server/acl/user-settings.js';
 import { keyEventsSetting, sharedKeyEvents } from '../../../server/commands/key-events-setting.js';
-import { settledEditsPrefix } from '../../../server/edit-votes.js';
+import { oldVotePrefixes } from '../../../server/edited-settings.js';
 import type { Server } from '../../../server/server.js';
 import { policyFlags, policySetting } from '../../../statemachine/api/admission.js';
 import { otherShards, type Shard } from '../../../statemachine/api/shards.js';
@@ -83,7 +83,7 @@ function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Un
   }
   const had = new Set(other.settings.flatMap(([setting, value]) => (value ? [setting] : [])));
   // Leave out the settings that only record users' earlier rules and histories, or earlier edits.
-  const records = [lastRulesPrefix, historyPrefix, settledEditsPrefix];
+  const records = [lastRulesPrefix, historyPrefix, ...oldVotePrefixes];
   const changes = changesBetween(other.settings, store.settings).filter(
     ([setting]) => !records.some((prefix) => setting.startsWith(prefix)),
   );

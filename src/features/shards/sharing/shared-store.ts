@@ -16,9 +16,7 @@ import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
 import { tokenPrefix } from '../../../server/acl/tokens.js';
 import { historyPrefix } from '../../../server/acl/user-history.js';
-import { settledEditsSetting } from '../../../server/edit-votes.js';
 import type { Server } from '../../../server/server.js';
-import { passwordSetting } from '../../../server/shared-change.js';
 import { commonSettings } from '../../../settings/shard-settings.js';
 import { policyFlags } from '../../../statemachine/api/admission.js';
 import { jsonText } from '../../../statemachine/api/links.js';
@@ -41,12 +39,7 @@ import type { SharingMessage, Update } from '../peers/methods.js';
 import { ShardError, type ShardLog } from '../shard-log.js';
 
 /** The settings that shards share besides users. A new shard copies them even if sharing is off. */
-export const copiedSettings = [
-  ...commonSettings,
-  ...policyFlags,
-  passwordIsShared,
-  ...[...commonSettings, passwordSetting].map(settledEditsSetting),
-];
+export const copiedSettings = [...commonSettings, ...policyFlags, passwordIsShared];
 const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix, historyPrefix];
 /** The name of the shared setting that holds this shard's `Sharing`, as JSON. */
 export const sharingSetting = 'sharing';

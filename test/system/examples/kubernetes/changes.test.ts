@@ -123,6 +123,19 @@ it('guards against evictions in upgrades and rollbacks', async () => {
   expect(await setting('evict-prefixes')).toBe('c:');
 });
 
+it("rolls a setting back even if the pods' majority never had the newer value", async () => {
+  const { box } = cache;
+  const maxTtl = async () => (await cache.ask('config get max-ttl')).split('\n')[1];
+  await box.run(`helm install tgcache ${chart} --wait --set settings.max-ttl=1000`);
+  // As in a rollout that gets stuck, no pod is restarted.
+  await box.run(`kubectl patch statefulset tgcache \
+    --patch '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 3}}}}'`);
+  await box.run(`helm upgrade tgcache ${chart} --set settings.max-ttl=5`);
+  expect(await maxTtl()).toBe('5');
+  await box.run('helm rollback tgcache 1');
+  expect(await maxTtl()).toBe('1000');
+});
+
 it('installs as a dependency under a quota, without a fixed user and with only IPv6', async () => {
   const { box } = cache;
   await enterNamespace(box, 'ipv6');

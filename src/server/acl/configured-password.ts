@@ -1,0 +1,52 @@
+/**
+ * Records that the default user's shared password is the one in the nodes' configuration. A
+ * restored cluster then prefers its own nodes' password, because the backup's may since have been
+ * replaced, or have leaked. A password from CONFIG SET or ACL SETUSER has no such record.
+ */
+import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import { hashPassword } from './passwords.js';
+
+/** The shared setting with the cluster's ID and the password's hash, as the user has it. */
+const setting = 'configured-password';
+
+export interface ConfiguredPasswordParts {
+  readonly sharedSettings: Pick<SharedSettings, 'clusterSetting'>;
+  readonly report: { readonly clusterId: string | null };
+  /** Returns the hash that `requirepass` has set for all nodes, or null if it hasn't. */
+  readonly sharedHash: () => string | null;
+}
+
+export class ConfiguredPassword {
+  constructor(private readonly parts: ConfiguredPasswordParts) {}
+
+  get isInForce(): boolean {
+    return this.cluster !== null;
+  }
+
+  /** True if the password came from the configuration of the cluster that was backed up. */
+  get isRestored(): boolean {
+    const { cluster } = this;
+    return cluster !== null && cluster !== this.parts.report.clusterId;
+  }
+
+  /** Returns the changes to log. `password` is the majority's, or null if this node lacks it. */
+  update(password: string | null): SettingPairs {
+    const { report, sharedHash } = this.parts;
+    if (this.isInForce) return [];
+    const hash = sharedHash();
+    if (password !== null && hashPassword(password) === hash)
+      return [[setting, `${report.clusterId} ${hash}`]];
+    return this.forget();
+  }
+
+  /** Returns the change that goes with a new password, so that the old one leaves no trace. */
+  forget(): SettingPairs {
+    return this.parts.sharedSettings.clusterSetting(setting) === null ? [] : [[setting, '']];
+  }
+
+  /** The cluster whose configuration the password in force came from, or null. */
+  private get cluster(): string | null {
+    const [cluster, hash] = this.parts.sharedSettings.clusterSetting(setting)?.split(' ') ?? [];
+    return hash === this.parts.sharedHash() ? cluster! : null;
+  }
+}
