@@ -265,12 +265,13 @@ describe('refusals in a cluster', () => {
     await leader.start();
     await use(await cluster.changeLeader(leader));
     const write = vi.spyOn(node.group, 'write');
-    client.send('SET a 1 RELOADABLE\r\nSET b 2\r\nGET a\r\n');
+    client.send('TGCACHE SESSION ORDERED\r\nSET b 2\r\nGET b\r\n');
     await until(() => parkedAt(node).length === 1);
     expect(write).toHaveLastReturnedWith('unknown-member');
     older.sim.level = node.sim.level;
     await older.start();
-    expect(await client.take(17)).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n');
+    await client.until(() => client.received.endsWith('$1\r\n2\r\n'));
+    expect(client.received).toMatch(/^\$\d+\r\n.+\r\n\+OK\r\n\$1\r\n2\r\n$/);
   });
 });
 
