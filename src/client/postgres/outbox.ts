@@ -14,7 +14,11 @@ import type {
 import { type Connection, limitLockWaits, type Queryable, queryRow } from './connection.js';
 import { findLostWatches, type LostWatches } from './lost-watches-sql.js';
 import { originColumns } from './origin-sql.js';
+import { findRenamedTable } from './renamed-tables-sql.js';
 import { literal, type SqlValue } from './sql-text.js';
+
+/** The SQLSTATE of the errors that our own functions raise. */
+const raisedByUs = 'P0001';
 
 export class PostgresOutbox implements Outbox {
   origin: Origin | null = null;
@@ -44,7 +48,11 @@ export class PostgresOutbox implements Outbox {
   async claim({ receipt, ownReceipts, holder }: Claim): Promise<string> {
     this.mayHaveLostWatches = true;
     const { cursor, lost } = await this.connection.run('claim', async (client) => ({
-      cursor: String(await this.call(client, 'claim', [receipt, ownReceipts, holder], true)),
+      cursor: String(
+        await this.call(client, 'claim', [receipt, ownReceipts, holder], true).catch((error) =>
+          this.explainRename(client, error),
+        ),
+      ),
       lost: await this.findLostTable(client),
     }));
     refuseLostTable(lost);
@@ -60,6 +68,14 @@ export class PostgresOutbox implements Outbox {
   disconnect(): void {
     this.mayHaveLostWatches = true;
     void this.connection.close();
+  }
+
+  /** Rethrows the error of a claim, or a more helpful one if a watched table was renamed. */
+  private async explainRename(client: Queryable, cause: { code?: string }): Promise<never> {
+    if (cause.code !== raisedByUs) throw cause;
+    const text = `${limitLockWaits} ${findRenamedTable(this.prefix)}`;
+    const row = await queryRow<{ advice: string } | undefined>(client, text);
+    throw row === undefined ? cause : new Error(row.advice, { cause });
   }
 
   /** Returns a table whose watch for this prefix has lost its row, or null. */

@@ -2,14 +2,16 @@
  * The SQL that looks for FOR ALL TABLES publications in logical replication, which can't leave out
  * our tables. A PostgreSQL subscriber that lacks those tables stops replicating. The publisher
  * can't see whether its subscribers are ready, so a comment on the publication has to say so.
+ * Only its owner can add one, so a session setting works too.
  */
 import { literal } from './sql-text.js';
 
 const problem =
   'FOR ALL TABLES publishes the tgcache schema too, which stops every PostgreSQL subscriber ' +
-  'that lacks its tables. Run install() or postgresSql.install on each subscriber of ';
+  'that lacks its tables. Install the outbox on each subscriber of ';
 const confirmation =
-  '. If no subscriber lacks them, say so with a COMMENT ON PUBLICATION that mentions tgcache.';
+  '. If no subscriber lacks them, say so with a COMMENT ON PUBLICATION that mentions tgcache. ' +
+  "If you don't own it, set tgcache.subscribers to 'ready' for this session instead.";
 
 export const canSeePublications = "has_table_privilege('pg_catalog.pg_publication', 'SELECT')";
 
@@ -18,6 +20,7 @@ export const publicationAdvice = `(SELECT ${literal(problem)}
     || string_agg(format('the publication %I', pubname), ' and ' ORDER BY pubname)
     || ${literal(confirmation)}
   FROM pg_publication WHERE puballtables
+    AND current_setting('tgcache.subscribers', true) IS DISTINCT FROM 'ready'
     AND strpos(coalesce(obj_description(oid, 'pg_publication'), ''), 'tgcache') = 0)`;
 
 /**

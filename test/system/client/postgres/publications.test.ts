@@ -59,7 +59,9 @@ it('later, install and its SQL only warn, until the publication has a comment', 
   expect([warnings(), await warningsOf(shop.pool, postgresSql.install)]).toEqual([[], []]);
   await shop.sql('CREATE PUBLICATION everything FOR ALL TABLES');
   for (const _ of [1, 2]) await shop.source.install();
-  const message = expect.stringMatching(/Run install.* subscriber of the publication everything\./);
+  const message = expect.stringMatching(
+    /Install the outbox on each subscriber of the publication everything\./,
+  );
   expect(warnings()).toEqual([{ code: 'TGCACHE_PUBLICATION', message }]);
   expect(await warningsOf(shop.pool, postgresSql.install)).toEqual([message]);
   await shop.sql('DROP TABLE tgcache.prefixes CASCADE');

@@ -196,7 +196,9 @@ describe('the triggers', () => {
   it('cause one clear when their table is dropped, and can still be removed', async () => {
     const { shop, pass } = await start();
     await shop.sql('ALTER TABLE products RENAME TO goods');
-    await expect(pass()).rejects.toThrow(/public.products .* it was renamed/);
+    await expect(pass()).rejects.toThrow(
+      /public.products was renamed to public.goods: watch the new name first/,
+    );
     await shop.sql('DROP TABLE goods');
     expect([await pass(), await pass()]).toEqual(['went back', []]);
     await shop.sql('CREATE TABLE products (id integer)');
