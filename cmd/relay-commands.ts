@@ -17,6 +17,11 @@ interface PrefixOptions extends NodesOptions {
 
 interface RunOptions extends PrefixOptions {
   readonly maxLag: string;
+  readonly manualInvalidation?: true;
+  readonly clear?: true;
+}
+
+interface PairOptions extends PrefixOptions {
   readonly clear?: true;
 }
 
@@ -35,9 +40,14 @@ export function addRelayCommands(program: Command): void {
     .action(install);
   withPrefixes(relay.command('run').description("apply PostgreSQL's invalidations until stopped"))
     .option('--max-lag <DURATION>', 'how far the relay may fall behind before reads miss', '5s')
-    .option('--clear', 'allow deleting the keys that a new prefix already has')
+    .option('--manual-invalidation', 'the application calls tgcache_invalidate, and needs no watch')
+    .option('--clear', 'has no effect: use relay pair --clear')
     .addHelpText('after', urlNote)
     .action(run);
+  withPrefixes(relay.command('pair').description('pair a prefix with a new database or address'))
+    .option('--clear', 'allow deleting the keys that a new prefix already has')
+    .addHelpText('after', urlNote)
+    .action(pair);
   withPrefixes(
     relay.command('retire').description("delete a prefix's keys and remove its deadline"),
   ).action(async (options: PrefixOptions) => (await load()).retire(targetOf(options, print)));
@@ -76,7 +86,15 @@ async function install(options: { readonly print?: true }): Promise<void> {
 }
 
 async function run(options: RunOptions): Promise<void> {
-  const { maxLag, clear } = options;
+  const { maxLag, clear, manualInvalidation } = options;
+  // A flag that stays in a unit file would consent for any cluster that the relay ever reaches.
+  if (clear) say("warning: --clear has no effect here: run 'relay pair --clear' once instead");
   const given = { ...targetOf(options, say), databaseUrl: databaseUrl(), maxLag };
-  await (await load()).run({ ...given, mayClear: clear === true }, () => new StopSignals().promise);
+  const isManual = manualInvalidation === true;
+  await (await load()).run({ ...given, isManual }, () => new StopSignals().promise);
+}
+
+async function pair(options: PairOptions): Promise<void> {
+  const given = { ...targetOf(options, print), databaseUrl: databaseUrl() };
+  await (await load()).pair({ ...given, mayLoseKeys: options.clear === true });
 }

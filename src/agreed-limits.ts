@@ -105,6 +105,13 @@ export const agreedLimits = {
   relayCauseBytesMax: 500,
   /** A relay counts as running for this long after its last report. */
   relayRunningMs: 3000,
+  /** Bounds on the addresses of a paired database, and on each text that describes it. */
+  relayAddressesMax: 16,
+  relayIdentityBytesMax: 300,
+  /** A tentative pairing lapses this long after a relay last found nothing to lose. */
+  relayLapseMs: 60_000,
+  /** Another database can contest an automatic pairing for this long after its first proof. */
+  relayContestMs: 600_000,
   /** Maximum number of prefixes in the setting `keep-prefixes`, whose keys are never evicted. */
   keepPrefixesMax: 100,
   /** Maximum number of members that HRANDFIELD returns if it may return one several times. */

@@ -26,6 +26,20 @@ export type ErrorCode =
    */
   | 'INVARIANT';
 
+/**
+ * How the nodes' errors for `tgcache-node relay` begin. Those with the code ERR can't change,
+ * because they are the results of logged commands.
+ */
+export const relayErrors = {
+  overlap: 'ERR the prefix overlaps',
+  tooMany: 'ERR at most',
+  stillRunning: 'ERR a relay is still running',
+  /** The relay has to check that the prefix has nothing to lose, and then pair it. */
+  unpaired: 'UNPAIRED',
+  /** The prefix is paired with another database, or with other addresses of this one. */
+  mispaired: 'MISPAIRED',
+} as const;
+
 export class TgError extends Error {
   override readonly name = 'TgError';
   constructor(

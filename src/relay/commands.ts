@@ -1,4 +1,4 @@
-/** The work behind `tgcache-node relay install`, `run` and `retire`. */
+/** The work behind `tgcache-node relay install`, `run`, `pair` and `retire`. */
 import type { Nodes } from '../admin/client/nodes.js';
 import { CommandError } from '../admin/command-error.js';
 import { agreedLimits } from '../agreed-limits.js';
@@ -7,9 +7,10 @@ import { reasonText, refusesLogin } from '../client/connect/outcome.js';
 import { milliseconds } from '../client/duration.js';
 import { clearInterval, setInterval } from '../client/timers.js';
 import { formatHostPort } from '../net/host-port.js';
-import { checkConsent } from './consent.js';
 import { Database } from './database.js';
-import { openPrefix, PrefixRelay } from './prefix-relay.js';
+import { Pairing } from './pairing.js';
+import { clearPrefix } from './prefix.js';
+import { PrefixRelay } from './prefix-relay.js';
 import { retirePrefix } from './retire.js';
 
 export { installSql } from '../client/postgres/install-sql.js';
@@ -25,8 +26,14 @@ export interface Target {
 export interface RunOptions extends Target {
   readonly databaseUrl: string;
   readonly maxLag: string;
+  /** True if the application invalidates the prefixes without watches. */
+  readonly isManual: boolean;
+}
+
+export interface PairOptions extends Target {
+  readonly databaseUrl: string;
   /** True if the operator has agreed to delete the keys that a new prefix already has. */
-  readonly mayClear: boolean;
+  readonly mayLoseKeys: boolean;
 }
 
 type Client = Awaited<ReturnType<typeof connectTo>>;
@@ -42,13 +49,14 @@ export function install(databaseUrl: string): Promise<void> {
 export async function run(options: RunOptions, whenStopped: () => Promise<unknown>): Promise<void> {
   checkPrefixes(options.prefixes);
   const lagMs = parseMaxLag(options.maxLag);
-  const { prefixes, say } = options;
+  const { prefixes, say, isManual } = options;
   await withDatabase(options.databaseUrl, (database) =>
     withClient(options, async (client) => {
-      const keyspaces = await Promise.all(prefixes.map((prefix) => openPrefix(client, prefix)));
       await database.checkInstalled();
-      for (const keyspace of options.mayClear ? [] : keyspaces)
-        await checkConsent(keyspace, database, options.database);
+      const pairings = await Promise.all(
+        prefixes.map((prefix) => Pairing.open(client, prefix, { database, isManual })),
+      );
+      for (const pairing of pairings) await pairing.begin();
 
       let onRefusal!: (error: Error) => void;
       const ended = new Promise<Error | null>((resolve) => {
@@ -56,7 +64,8 @@ export async function run(options: RunOptions, whenStopped: () => Promise<unknow
         void whenStopped().then(() => resolve(null));
       });
       const parts = {
-        source: database.sourceFor(options.database),
+        source: database.source,
+        databaseNumber: options.database,
         maxLagMs: lagMs,
         say,
         onRefusal,
@@ -64,13 +73,29 @@ export async function run(options: RunOptions, whenStopped: () => Promise<unknow
       const relays: PrefixRelay[] = [];
       const stopWarnings = warnAboutWatches(database, options);
       try {
-        for (const each of keyspaces) relays.push(await PrefixRelay.start(client, each, parts));
+        for (const each of pairings) relays.push(new PrefixRelay(client, each, parts));
         say(`relaying '${prefixes.join("', '")}' in database ${options.database}`);
         const refusal = await ended;
         if (refusal !== null) throw refusal;
       } finally {
         stopWarnings();
         await Promise.all(relays.map((relay) => relay.close()));
+      }
+    }),
+  );
+}
+
+export async function pair(options: PairOptions): Promise<void> {
+  checkPrefixes(options.prefixes);
+  await withDatabase(options.databaseUrl, (database) =>
+    withClient(options, async (client) => {
+      await database.checkInstalled();
+      for (const prefix of options.prefixes) {
+        const pairing = await Pairing.open(client, prefix, { database, isManual: false });
+        const mustClear = await pairing.choose(options);
+        if (mustClear) await clearPrefix(client, prefix);
+        const cleared = mustClear ? ', and cleared it' : '';
+        options.say(`paired '${prefix}' with ${pairing.description}${cleared}`);
       }
     }),
   );
@@ -112,15 +137,15 @@ function parseMaxLag(text: string): number {
 }
 
 /** Checks the watches regularly, and prints each new warning. Returns a function that stops it. */
-function warnAboutWatches(database: Database, { prefixes, say }: Target): () => void {
+function warnAboutWatches(database: Database, { prefixes, say, isManual }: RunOptions): () => void {
   let said: readonly string[] = [];
   let isChecking = false;
   const check = async () => {
     if (isChecking) return;
     isChecking = true;
-    const lists = await Promise.all(prefixes.map((prefix) => database.checkWatches(prefix))).catch(
-      (error: Error) => [[`can't check the watches: ${error.message}`]],
-    );
+    const lists = await Promise.all(
+      prefixes.map((prefix) => database.checkWatches(prefix, { isManual })),
+    ).catch((error: Error) => [[`can't check the watches: ${error.message}`]]);
     for (const warning of lists.flat()) if (!said.includes(warning)) say(`warning: ${warning}`);
     said = lists.flat();
     isChecking = false;
@@ -131,7 +156,7 @@ function warnAboutWatches(database: Database, { prefixes, say }: Target): () => 
 }
 
 async function withDatabase(url: string, work: (database: Database) => Promise<void>) {
-  const database = new Database(url);
+  const database = await Database.connect(url).catch(throwForOperator);
   await work(database)
     .catch(throwForOperator)
     .finally(() => database.close());

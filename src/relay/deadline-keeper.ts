@@ -6,12 +6,15 @@ import { monotonicMs } from '../client/clock.js';
 import type { Keyspace } from '../client/keyspace.js';
 import type { Agreement } from '../client/source/agreement.js';
 import type { Proof } from '../client/source/proofs.js';
-import { type RecordLocation, recordLocations } from '../client/source/records.js';
+import type { RecordLocation } from '../client/source/records.js';
 import { clearInterval, setInterval, type Timer } from '../client/timers.js';
+import type { Pairing } from './pairing.js';
+import { firstRecords } from './prefix.js';
 
 export interface DeadlineKeeperParts {
   readonly keyspace: Keyspace;
-  readonly agreement: Pick<Agreement, 'proof' | 'lagMs' | 'stats'>;
+  readonly agreement: Pick<Agreement, 'proof' | 'provenOrigin' | 'lagMs' | 'stats'>;
+  readonly pairing: Pick<Pairing, 'report'>;
   readonly maxLagMs: number;
   readonly onError: (error: Error) => void;
 }
@@ -20,17 +23,6 @@ export interface DeadlineKeeperParts {
 const reportEveryMs = 1000;
 /** How long a new proof may wait, which also limits the writes if there are many passes. */
 const tick = { shareOfMaxLag: 0.05, msMax: 250 };
-
-/** Returns one record's location per shard that can have keys under the prefix. */
-export function firstRecords(keyspace: Keyspace): RecordLocation[] {
-  return recordLocations(keyspace).filter(({ isSecond }) => !isSecond);
-}
-
-/** Gives the prefix a deadline in the record's shard if it has none. Returns that shard's stamp. */
-export async function report(keyspace: Keyspace, record: string, cause: string): Promise<string> {
-  const names = [keyspace.fullKey(record), keyspace.prefix];
-  return String(await keyspace.write(['TGCACHE', 'RELAY-REPORT', ...names, cause]));
-}
 
 export class DeadlineKeeper {
   private readonly timer: Timer;
@@ -62,13 +54,13 @@ export class DeadlineKeeper {
   }
 
   private async update({ shard, key }: RecordLocation): Promise<void> {
-    const { keyspace, agreement, maxLagMs } = this.parts;
-    const stamp = await report(keyspace, key, agreement.stats.cause ?? '');
+    const { keyspace, agreement, pairing, maxLagMs } = this.parts;
+    const stamp = await pairing.report(key, agreement.stats.cause ?? '', agreement.provenOrigin);
     // Measure the age only now that the stamp has arrived, so that no delay can make it too young.
-    const proven = agreement.proof?.get(shard);
-    if (proven === undefined) return;
+    const [proven, origin] = [agreement.proof?.get(shard), agreement.provenOrigin];
+    if (proven === undefined || origin === null || !stamp.covers(origin)) return;
     const names = [keyspace.fullKey(proven.key), keyspace.prefix];
-    const times = [stamp, String(Math.ceil(this.proofAgeMs)), String(maxLagMs)];
+    const times = [stamp.text, String(Math.ceil(this.proofAgeMs)), String(maxLagMs)];
     await keyspace.write(['TGCACHE', 'RELAY-RENEW', ...names, proven.text, ...times]);
   }
 

@@ -23,7 +23,7 @@ import {
   type Values,
 } from './configured-values.js';
 import type { Faults } from './faults.js';
-import { conversionOf, isShared, passwordSetting } from './shared-change.js';
+import { conversionOf, isShared, overlappedByKept, passwordSetting } from './shared-change.js';
 
 export interface EditedSettingsParts {
   readonly nodeId: string;
@@ -186,6 +186,13 @@ export class EditedSettings {
       return {
         reason: `a value is invalid (${name} ${mistake})`,
         remedy: 'Correct that value, and restart the nodes again.',
+      };
+    }
+    const relayed = overlappedByKept(this.parts.group, new Map(Object.entries(edit)));
+    if (relayed !== null) {
+      return {
+        reason: `keep-prefixes overlaps the relayed prefix '${relayed}'`,
+        remedy: 'Choose other prefixes, or run relay retire.',
       };
     }
     const { maxmemory } = edit;

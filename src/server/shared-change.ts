@@ -1,7 +1,8 @@
 /** How shared settings are converted to and from the log, for CONFIG SET and for edits alike. */
-import type { GroupReport, SettingPairs, SharedSettings } from '../group/group.js';
-import { sharedValue, storedPairs } from '../group/shared-values.js';
+import type { Group, GroupReport, SettingPairs, SharedSettings } from '../group/group.js';
+import { keepPrefixes, sharedValue, storedPairs } from '../group/shared-values.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
+import { decodePrefix, encodePrefix, startsWith } from '../statemachine/api/links.js';
 import type { Acl } from './acl/acl.js';
 import {
   keyEventsSetting,
@@ -69,4 +70,16 @@ export function isShared(settings: SettingsAccess, name: string): boolean {
 
 export function conversionOf(name: string): Conversion {
   return conversions.get(name) ?? usual(name);
+}
+
+/** Returns a relayed prefix that the new `keep-prefixes` overlaps, which would stop its relays. */
+export function overlappedByKept(group: Group, values: ReadonlyMap<string, string>): string | null {
+  const kept = (values.get(keepPrefixes) ?? '').split(' ').filter(Boolean).map(decodePrefix);
+  if (kept.length === 0) return null;
+  const relayed = group.keyspace().relayed.all.map(({ prefix }) => Buffer.from(prefix, 'latin1'));
+  const isUnder = (one: Uint8Array, other: Uint8Array) => startsWith(one, 0, one.length, other);
+  const found = relayed.find((one) =>
+    kept.some((each) => isUnder(one, each) || isUnder(each, one)),
+  );
+  return found === undefined ? null : encodePrefix(found);
 }

@@ -5,23 +5,7 @@ import { pass, type ScenarioNode, startCluster, startNode } from '../harness/sce
 import { moveSlots, rangeOfKey, restart, startShards } from '../harness/scenario/shards.js';
 import { ask, logIn } from '../harness/scenario/users.js';
 import { backupOf } from '../harness/sim/backups.js';
-
-const recordOf = (prefix: string) => `${prefix}\0source:`;
-
-async function report(node: ScenarioNode, prefix = 'p:', cause = ''): Promise<string> {
-  return String(await node.command('TGCACHE', 'RELAY-REPORT', recordOf(prefix), prefix, cause));
-}
-
-function renew(node: ScenarioNode, stamp: string, { ageMs = 0, lagMs = 1000, prefix = 'p:' } = {}) {
-  const names = [recordOf(prefix), prefix];
-  return node.command('TGCACHE', 'RELAY-RENEW', ...names, 'proof', stamp, ageMs, lagMs);
-}
-
-/** Does what a relay does for a pass that has only just begun and ended. */
-async function prove(node: ScenarioNode, lagMs = 1000, prefix = 'p:'): Promise<void> {
-  await node.command('SET', recordOf(prefix), '{"proofs":"proof "}', 'KEEPTTL');
-  expect(await renew(node, await report(node, prefix), { lagMs, prefix })).toBe(1);
-}
+import { fill, prove, recordOf, renew, report } from './relay-commands.js';
 
 async function startProven(set = {}): Promise<ScenarioNode> {
   const node = await startNode(set);
@@ -169,7 +153,7 @@ it('the deadline survives FLUSHALL and a snapshot, and passes at a restore', asy
   const node = cluster.leader;
   await prove(node);
   await node.command('FLUSHALL');
-  await node.command('SET', 'p:k', 'row');
+  await fill(node);
   await pass(1100);
   expect(await node.command('GET', 'p:k')).toBeNull();
   await prove(node, 60_000);

@@ -72,6 +72,16 @@ describe('an edit', () => {
     expect(noticesOf(n2, 'ignored-setting')).toHaveLength(1);
   });
 
+  it('waits while its keep-prefixes overlap a relayed prefix', async () => {
+    const node = await startNode();
+    await node.command('TGCACHE', 'RELAY-REPORT', 'p:\0source:', 'p:', '');
+    await restart([node], { 'keep-prefixes': 'p:jobs:' });
+    expect(await valueAt(node, 'keep-prefixes')).toBe('');
+    expect(noticesOf(node, 'pending-edit')).toMatchObject([
+      { cause: expect.stringContaining("overlaps the relayed prefix 'p:'") },
+    ]);
+  });
+
   it('is applied on a lone node without a warning, for every kind of value', async () => {
     const node = await startNode({ 'memory-limit': '1gb' });
     await node.command('CONFIG', 'SET', 'notify-keyspace-events', 'Eg');

@@ -146,6 +146,10 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     overshootShare: 1 / 4,
     overshootBytesMin: 4 * MiB,
     overshootBytesPerKey: 1 * KiB,
+    relayAddressesMax: 16,
+    relayIdentityBytesMax: 300,
+    relayLapseMs: 60_000,
+    relayContestMs: 600_000,
   },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };

@@ -3,6 +3,7 @@
  * ../source/README.md). Processes of different releases compare their results, so the values must
  * never change.
  */
+import { noWatches } from '../source/source.js';
 import { hashOfRows } from './inspection-sql.js';
 import { literal, tableOf } from './sql-text.js';
 
@@ -21,7 +22,7 @@ export const databaseColumn = `concat(
  */
 export function originColumns(prefix: string): string {
   return `${databaseColumn}, (
-    SELECT coalesce(${hashOfRows('hashtext(name)')}, 0)::text FROM tgcache.watches
+    SELECT coalesce(${hashOfRows('hashtext(name)')}, ${noWatches})::text FROM tgcache.watches
     WHERE tgcache.concerns('clear', prefix, ${literal(prefix)})) AS watches`;
 }
 

@@ -10,7 +10,7 @@ import { clearInterval, setInterval, type Timer } from '../timers.js';
 import { type Proof, Proofs } from './proofs.js';
 import { type Message, newId, Records } from './records.js';
 import { echoMsMax, Relay, type RelayParts } from './relay.js';
-import type { InvalidationSource, Outbox } from './source.js';
+import type { InvalidationSource, Origin, Outbox } from './source.js';
 import { Verifier } from './verifier.js';
 
 /** How far a near cache lags behind its `source`. */
@@ -123,6 +123,11 @@ export class Agreement {
   /** The proof for a read of the cluster that is sent now, or null if there is none. */
   get proof(): Proof | null {
     return this.hasLapsed ? null : this.proofs.newest;
+  }
+
+  /** What `proof` is about, or null if there is none. */
+  get provenOrigin(): Origin | null {
+    return this.proof === null ? null : this.proofs.newestOrigin;
   }
 
   get stats(): SourceStats {

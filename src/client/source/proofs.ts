@@ -45,6 +45,8 @@ export class Proofs {
   provenAtMs = never;
   /** The newest proof. Null if there was none since the last break of a feed. */
   newest: Proof | null = null;
+  /** What `newest` is about. */
+  newestOrigin: PassOrigin | null = null;
   /**
    * Counts feed interruptions. During any of them, the cluster may have lost writes or moved keys.
    */
@@ -180,6 +182,7 @@ export class Proofs {
       if (atMs < this.provenAtMs || breaks !== this.breaks) return;
       this.provenAtMs = atMs;
       this.newest = proof;
+      this.newestOrigin = origin;
     };
     this.onCandidate({ origin, accept });
   }

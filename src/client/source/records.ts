@@ -53,7 +53,7 @@ export interface PassOrigin extends Origin {
 }
 
 /** After this time in ms without a relay, the next one clears the prefix. */
-const recordMs = 24 * 3_600_000;
+export const recordMs = 24 * 3_600_000;
 /** A record lists several recent proofs, because a reader's feed may not have the newest yet. */
 const proofCharactersMax = 400;
 const causeCharactersMax = 500;

@@ -62,6 +62,9 @@ export interface Origin {
   readonly watches: string;
 }
 
+/** `Origin.watches` if the prefix has none. */
+export const noWatches = '0';
+
 /** What a process has found in its own database. */
 export interface Finding extends Origin {
   /**

@@ -1,16 +1,21 @@
-/** Reports the relayed prefixes whose reads miss, because their deadline has passed. */
-import { duration, finding } from '../../group/findings.js';
-import type { Finding } from '../../group/node-reports.js';
+/** Reports on the relayed prefixes, and removes the deadlines whose pairings have lapsed. */
+import { LogWriter } from '../../group/log-writer.js';
 import type { Extension } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
-import { hasRelay, type RelayDeadline } from '../../statemachine/api/keys.js';
-import { encodePrefix } from '../../statemachine/api/links.js';
-import { SlotUse, slotOfPrefix } from '../../statemachine/api/shards.js';
+import { relayLapseSpec } from '../../statemachine/api/commands.js';
+import { hasLapsed } from '../../statemachine/api/keys.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { gauge, ofState, type Sample } from '../http/metric.js';
+import { checkCommand } from './check-command.js';
+import { nameOf, relayFindings, relayNotices, servedDeadlines } from './findings.js';
 
 export const relays: HttpFeature<Extension> = {
-  create: ({ server }) => ({ findings: () => findings(server) }),
+  create: ({ server }) => ({
+    subcommands: [checkCommand],
+    checks: [lapseCheck(server)],
+    findings: () => relayFindings(server),
+    notices: () => relayNotices(server),
+  }),
   metrics: ({ server }) => [
     gauge(
       'relay_overdue',
@@ -20,18 +25,6 @@ export const relays: HttpFeature<Extension> = {
   ],
 };
 
-/** Leaves out the prefixes that can't have keys in this shard, whose deadlines nobody moves. */
-function servedDeadlines({ group }: Server): readonly RelayDeadline[] {
-  const { relayed, slots } = group.keyspace();
-  return relayed.all.filter(({ prefix }) => {
-    if (slots.shard === null) return true;
-    const [{ uses }, slot] = [slots.shard, slotOfPrefix(prefix)];
-    return slot === null ? uses.includes(SlotUse.served) : uses[slot] === SlotUse.served;
-  });
-}
-
-const nameOf = ({ prefix }: RelayDeadline) => encodePrefix(Buffer.from(prefix, 'latin1'));
-
 function samples(server: Server): Sample[] {
   return servedDeadlines(server).map((each) => [
     Number(each.untilMs <= server.group.clockMs),
@@ -39,23 +32,17 @@ function samples(server: Server): Sample[] {
   ]);
 }
 
-function findings(server: Server): Finding[] {
-  const { group } = server;
-  return (group.isLeader ? servedDeadlines(server) : []).flatMap((each) => {
-    const { clockMs } = group;
-    if (clockMs < each.untilMs) return [];
-    const time =
-      each.untilMs === 0 ? 'miss' : `have missed for ${duration(clockMs - each.untilMs)}`;
-    const reads = `Reads under '${nameOf(each)}' in database ${each.database}`;
-    return finding('relay', null, `${reads} ${time}: ${causeOf(each, clockMs)}.`);
-  });
-}
-
-function causeOf(deadline: RelayDeadline, nowMs: number): string {
-  if (!hasRelay(deadline, nowMs)) return 'no relay is running, or it cannot reach the cluster';
-  // The text comes from a client, and ends up in terminals and logs.
-  const cause = Buffer.from(deadline.cause, 'latin1')
-    .toString()
-    .replace(/\p{Cc}/gu, ' ');
-  return cause.replace(/\.$/, '') || 'the relay has not caught up yet';
+/** If the write is refused or lost, a later check repeats it. */
+function lapseCheck(server: Server): () => void {
+  let isWriting = false;
+  const done = () => {
+    isWriting = false;
+  };
+  return () => {
+    const { group, clock } = server;
+    if (isWriting || !group.isLeader) return;
+    if (!group.keyspace().relayed.all.some((each) => hasLapsed(each, group.clockMs))) return;
+    isWriting = true;
+    if (!new LogWriter(group, clock).writeAsLeader(relayLapseSpec, [], 0, done)) done();
+  };
 }

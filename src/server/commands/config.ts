@@ -4,7 +4,7 @@ import { matchesGlob } from '../../group/glob-names.js';
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal } from '../../group/refusals.js';
-import { sharedValue } from '../../group/shared-values.js';
+import { keepPrefixes, sharedValue } from '../../group/shared-values.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -21,7 +21,7 @@ import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
-import { conversionOf, isShared, passwordSetting } from '../shared-change.js';
+import { conversionOf, isShared, overlappedByKept, passwordSetting } from '../shared-change.js';
 import { adoptKeyEvents, followKeyEvents, keyEventsSetting } from './key-events-setting.js';
 
 export interface ConfigCommandParts {
@@ -232,7 +232,7 @@ async function share(
       .filter(({ name }) => isShared(parts.settings, name))
       .map(({ name }) => [name, settings.redisValue(name) ?? '']),
   );
-  const error = maxmemoryError(parts, values);
+  const error = maxmemoryError(parts, values) ?? keepPrefixesError(parts, values);
   if (error !== null) {
     revert(parts, changes);
     return client.reply.error(error);
@@ -271,6 +271,16 @@ function maxmemoryError(
   const value = values.get('maxmemory');
   const problem = value === undefined ? null : report.memory.problemWith(value);
   return problem === null ? null : failed('maxmemory', problem);
+}
+
+function keepPrefixesError(
+  { group }: ConfigCommandParts,
+  values: ReadonlyMap<string, string>,
+): string | null {
+  const prefix = overlappedByKept(group, values);
+  if (prefix === null) return null;
+  const remedy = 'choose other prefixes, or run relay retire first';
+  return failed(keepPrefixes, `a relay may delete any key under '${prefix}': ${remedy}`);
 }
 
 function succeed(

@@ -33,4 +33,4 @@ export {
   specByOpcode,
 } from '../machine/logged-commands.js';
 export { fenceSpec } from '../parts/history/history-part.js';
-export { relayCommands } from '../parts/relays/relay-commands.js';
+export { relayCommands, relayLapseSpec } from '../parts/relays/relay-commands.js';

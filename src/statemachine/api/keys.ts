@@ -14,4 +14,11 @@ export type {
 } from '../keyspace/records/key-listener.js';
 export { ABSENT, KEY_BYTES_MAX, Protection } from '../keyspace/records/record-table.js';
 export { AHEAD_MAX } from '../keyspace/state/key-prefetcher.js';
-export { hasRelay, type RelayDeadline } from '../keyspace/state/relay-deadlines.js';
+export {
+  describeDatabase,
+  hasLapsed,
+  hasRelay,
+  isTentative,
+  type RelayDeadline,
+} from '../keyspace/state/relay-deadlines.js';
+export type { RelayMistake } from '../keyspace/state/relay-mistakes.js';

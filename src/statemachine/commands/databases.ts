@@ -42,7 +42,12 @@ export const databaseCommands: readonly WriteSpec[] = [
     117,
     'move',
     3,
-    { group: 'generic', summary: 'Transfers a key to a different database.', syntax: 'key db' },
+    {
+      group: 'generic',
+      summary: 'Transfers a key to a different database.',
+      syntax: 'key db',
+      copiesTo: (args) => ({ at: 1, database: Number(args.text(2)) }),
+    },
     (args) => checkDatabase(args, 2),
     move,
   ),

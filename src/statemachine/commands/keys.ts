@@ -127,6 +127,14 @@ function checkCopy(args: Args): string | null {
   return null;
 }
 
+const toSecondKey = (_args: Args, database: number) => ({ at: 2, database });
+
+function targetOfCopy(args: Args, database: number) {
+  let target = database;
+  for (let at = 3; at < args.count; at++) if (args.is(at, 'DB')) target = Number(args.text(++at));
+  return toSecondKey(args, target);
+}
+
 function copy(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace, database } = context;
   let replace = false;
@@ -332,6 +340,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
     {
       group,
       movesValue: true,
+      copiesTo: toSecondKey,
       flags: [],
       keys: withKeyUses(twoKeys, 'RW access delete', 'OW update'),
       summary: 'Renames a key, replacing any key that has the new name.',
@@ -347,6 +356,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
     {
       group,
       movesValue: true,
+      copiesTo: toSecondKey,
       keys: withKeyUses(twoKeys, 'RW access delete', 'OW insert'),
       summary: 'Renames a key unless the name is taken.',
       syntax: 'key newkey',
@@ -361,6 +371,7 @@ export const keyCommands: readonly KeyspaceSpec[] = [
     {
       group,
       movesValue: true,
+      copiesTo: targetOfCopy,
       flags: ['denyoom'],
       keys: withKeyUses(twoKeys, 'RO access', 'OW update'),
       since: '6.2.0',

@@ -21,6 +21,7 @@ import {
 import { valueLengthOf } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
 import { beginUses, endUses } from './key-uses.js';
+import { dropUnguarded, hasRelayedPrefixes, relayedRefusal } from './relayed-writes.js';
 import { slotRefusal } from './slot-guard.js';
 import { applyWithinCapacity } from './within-capacity.js';
 
@@ -202,6 +203,11 @@ export function applyWrite(
     error ??= slotRefusal(context.keyspace, spec, args);
     error ??= context.parts.refusal(spec, args, context.level);
   }
+  const mayBeRelayed = hasRelayedPrefixes(context);
+  if (mayBeRelayed) {
+    const { database, scripts } = context;
+    error ??= relayedRefusal(context, spec, args, { database, isDependent: scripts.isRunning });
+  }
   if (error !== null) return reply.error(error);
   if (!context.isAdmitted) {
     const fits = context.level < Level.refusalAboveMaxmemory || hasRoom(context, spec, args);
@@ -215,6 +221,7 @@ export function applyWrite(
     spec.apply(context, args, reply);
   } else applyWithinCapacity(context, spec, args, reply);
   if (before !== null) endUses(context, spec, args, before);
+  if (mayBeRelayed) dropUnguarded(context, spec, args);
   context.keyspace.keepPace();
   context.keyspace.listener?.applied?.(spec, args);
 }

@@ -476,6 +476,13 @@ export interface WriteSpec extends SpecBase {
   /** Set if the second key gets the value of the first. */
   readonly movesValue?: true;
   /**
+   * For a command that stores values from its arguments, returns whether it is a guarded `fill`,
+   * has another `condition`, or is `plain`. Relayed prefixes treat them differently.
+   */
+  readonly storing?: (args: Args) => 'fill' | 'condition' | 'plain';
+  /** For a command that stores its first key's value elsewhere, returns that key and database. */
+  readonly copiesTo?: (args: Args, database: number) => { at: number; database: number };
+  /**
    * Returns an equivalent read if these arguments change nothing, as in SORT without STORE, so that
    * the command needs no log entry. Returns null if it must be logged. That includes a very slow
    * read: followers apply a logged command too, so they don't mistake the busy leader for a dead

@@ -65,6 +65,8 @@ interface DescribedWrite extends Described {
   readonly unpackedGrowth?: ResultBytes;
   readonly movesValue?: true;
   readonly movesElements?: true;
+  readonly storing?: WriteSpec['storing'];
+  readonly copiesTo?: WriteSpec['copiesTo'];
   readonly isQuick?: WriteSpec['isQuick'];
 }
 
@@ -106,6 +108,8 @@ const blankSpec: Blank<ReadSpec & Omit<WriteSpec, 'kind'>> = {
   treeBytes: undefined,
   unpackedGrowth: undefined,
   movesValue: undefined,
+  storing: undefined,
+  copiesTo: undefined,
   commandAt: undefined,
   isQuick: undefined,
   needsMemory: undefined,
@@ -173,18 +177,22 @@ export function writeSpec(
 ): WriteSpec {
   const spec = { kind: 'write', opcode, ...base('write', name, arity, described), check, apply };
   const { resultBytes, treeBytes, unpackedGrowth, movesValue, movesElements, isQuick } = described;
+  const { storing, copiesTo } = described;
   const more = {
     ...(resultBytes && { resultBytes }),
     ...(treeBytes && { treeBytes }),
     ...(unpackedGrowth && { unpackedGrowth }),
     ...(movesValue && { movesValue }),
     ...(movesElements && { movesElements }),
+    ...(storing && { storing }),
+    ...(copiesTo && { copiesTo }),
     ...(isQuick && { isQuick }),
   };
   return withFullShape({ ...spec, ...more } as WriteSpec);
 }
 
 export const noCheck = () => null;
+export const storesPlainly = () => 'plain' as const;
 
 /** Returns null if the argument is not an integer. Beyond 2^53 it is rounded. */
 export function integerAt(args: Args, index: number): number | null {

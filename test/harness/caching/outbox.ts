@@ -6,11 +6,12 @@ import type {
   Outbox,
   Progress,
 } from '../../../src/client/source/source.js';
+import type { PairedDatabase } from '../../../src/relay/pairing.js';
 import { now, pass } from '../scenario/index.js';
 
 const holdMs = 5000;
 
-export class ModelOutbox {
+export class ModelOutbox implements PairedDatabase {
   rows: { readonly commit: number; readonly invalidation: Invalidation }[] = [];
   /** Null before the first claim, and after the database has lost commits. */
   stored: Progress | null = null;
@@ -19,6 +20,10 @@ export class ModelOutbox {
   claims = 0;
   /** Stands for the identity of the server and the database. */
   database = 'production';
+  /** What a physical copy of the database would share with it, and where a relay reaches it. */
+  id = '1/1';
+  address = 'db:5432';
+  isStandby = false;
   private templates: readonly string[] = [];
   private watchChanges = 0;
   private commits = 0;
@@ -51,7 +56,7 @@ export class ModelOutbox {
       await travel(`after ${name}`);
       return result;
     };
-    const findOrigin = () => ({ database: this.database, watches: String(this.watchChanges) });
+    const findOrigin = () => this.origin;
     const findMissing = () => needed.find((each) => !this.templates.includes(each)) ?? null;
     const outbox: Outbox & { origin: Origin | null } = {
       origin: null,
@@ -92,6 +97,20 @@ export class ModelOutbox {
       disconnect: () => {},
     };
     return { openOutbox: () => outbox };
+  }
+
+  async identify() {
+    if (this.isDown) throw new Error('the database is down');
+    const { id, address, isStandby, origin } = this;
+    return { id, name: 'shop', address, isStandby, origin };
+  }
+
+  async findHolder(): Promise<string | null> {
+    return this.holder || null;
+  }
+
+  private get origin(): Origin {
+    return { database: this.database, watches: String(this.watchChanges) };
   }
 
   private store(progress: Progress): void {

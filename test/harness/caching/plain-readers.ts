@@ -4,7 +4,8 @@
  */
 import { connect } from '../../../src/client/index.js';
 import type { InvalidationSource } from '../../../src/client/source/source.js';
-import { openPrefix, PrefixRelay } from '../../../src/relay/prefix-relay.js';
+import { Pairing } from '../../../src/relay/pairing.js';
+import { PrefixRelay } from '../../../src/relay/prefix-relay.js';
 import { now, pass, until } from '../scenario/index.js';
 import type { Database, Row } from './database.js';
 import type { ModelOutbox } from './outbox.js';
@@ -33,7 +34,10 @@ export class PlainReaders {
     const { world, maxLagMs } = this;
     for (let count = world.pick(1, 1, 2); count > 0; count--) {
       const client = await connect({ servers: world.pick(...world.clusters).urls });
-      const relay = await PrefixRelay.start(client, await openPrefix(client, prefix), {
+      const pairing = await Pairing.open(client, prefix, { database: this.outbox, isManual: true });
+      await pairing.begin();
+      const relay = new PrefixRelay(client, pairing, {
+        databaseNumber: 0,
         source: this.newSource('relay run'),
         maxLagMs,
         say: (line) => world.tell(`relay run: ${line}`),
@@ -111,6 +115,6 @@ export class PlainReaders {
     const [position] = await world.plain.sendCommand<string[]>(['TGCACHE', 'GET', prefix + key]);
     const row = JSON.stringify(this.database.read(key));
     await pass(world.pick(1, 5, 30, 300));
-    await world.plain.sendCommand(['SET', prefix + key, row, 'IFUNCHANGED', position!]);
+    await world.plain.sendCommand(['SET', prefix + key, row, 'IFUNCHANGED', position!, 'RELAYED']);
   }
 }

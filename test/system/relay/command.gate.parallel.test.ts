@@ -17,6 +17,13 @@ async function prepare(shop: Shop, set = {}) {
   return { node, shell, client: await connectTo(node) };
 }
 
+function fill(client: Awaited<ReturnType<typeof connectTo>>, key: string) {
+  return waitFor('a fill', async () => {
+    const [position] = await client.sendCommand<string[]>(['TGCACHE', 'GET', key]);
+    return client.sendCommand(['SET', key, '0', 'IFUNCHANGED', position!, 'RELAYED']);
+  });
+}
+
 it("the guide's commands invalidate a row, and the prefix can be retired", async () => {
   const shop = await Shop.createEmpty(server());
   await shop.sql(productsTable);
@@ -29,7 +36,8 @@ it("the guide's commands invalidate a row, and the prefix can be retired", async
   const relay = shell.start(page.take('tgcache-node relay run'));
   expect(page.untaken).toEqual([]);
   await relay.logged('has caught up');
-  await client.mSet({ 'shop:product:7': '0', 'shop:product:8': '0', session: 'ada' });
+  await client.set('session', 'ada');
+  for (const key of ['shop:product:7', 'shop:product:8']) await fill(client, key);
   await shop.sql(update(7));
   await waitFor(
     'the invalidation',
@@ -45,28 +53,38 @@ it("the guide's commands invalidate a row, and the prefix can be retired", async
   expect(await client.get('shop:product:8')).toBe('new');
 });
 
-it('existing keys need --clear once per database number, even across a flush', async () => {
+it('existing keys need relay pair --clear once, even across a flush', async () => {
   const shop = await Shop.create(server());
   const { shell, client } = await prepare(shop);
+  const pair = `tgcache-node relay pair ${place}`;
   await client.set('shop:cart:\u001b', 'kept');
-  const refusal = await shell.attempt(run);
-  expect(refusal).toMatchObject({
-    code: 3,
-    stderr: expect.stringContaining('"shop:cart:\\u001b"'),
-  });
-  expect(await client.get('shop:cart:\u001b')).toBe('kept');
-  for (const flag of ['--clear', '']) {
-    const relay = shell.start(`${run} ${flag}`);
-    await relay.logged('has caught up');
-    await relay.runner.terminate();
-    expect(await client.exists('shop:cart:\u001b')).toBe(0);
-    await client.flushAll();
-    await client.set('shop:cart:\u001b', 'cached');
-    // The next relay would otherwise have to wait, because it looks like another cluster.
-    await shop.sql("UPDATE tgcache.prefixes SET relayed_at = now() - interval '1 minute'");
+  for (const command of [`${run} --clear`, pair]) {
+    const stderr = expect.stringContaining('"shop:cart:\\u001b"');
+    expect(await shell.attempt(command)).toMatchObject({ code: 3, stderr });
   }
-  await client.copy('shop:cart:\u001b', 'shop:session', { DB: 1 });
-  expect(await shell.attempt(`${run} --db 1`)).toMatchObject({ code: 3 });
+  expect(await client.get('shop:cart:\u001b')).toBe('kept');
+  expect(await shell.run(`${pair} --clear`)).toMatch(/^paired 'shop:' with 'shop.* cleared it$/);
+  expect(await client.exists('shop:cart:\u001b')).toBe(0);
+  await client.flushAll();
+  await client.hSet('shop:product:1', 'price', '0');
+  await shell.start(run).logged('has caught up');
+});
+
+it('a role that can neither install nor identify the server is told what it needs', {
+  tags: 'release',
+}, async () => {
+  const shop = await Shop.createUnwatched(server());
+  await shop.sql(`CREATE ROLE plain LOGIN; CREATE PUBLICATION providers FOR ALL TABLES;
+    REVOKE EXECUTE ON FUNCTION pg_control_system FROM PUBLIC`);
+  const { shell } = await prepare(shop);
+  shell.env.DATABASE_URL += '?user=plain';
+  const install = 'tgcache-node relay install';
+  expect((await shell.attempt(install)).stderr).toContain("set tgcache.subscribers to 'ready'");
+  const confirmed = `PGOPTIONS='-c tgcache.subscribers=ready' ${install}`;
+  expect((await shell.attempt(confirmed)).stderr).toContain('a role needs CREATE on the database');
+  await shop.sql(`GRANT CREATE ON DATABASE ${shop.database} TO plain`);
+  await shell.run(confirmed);
+  expect(await shell.run(`tgcache-node relay pair ${place}`)).toContain('(ID 0/');
 });
 
 it('a restricted user relays several prefixes, and is warned about their watches', {
@@ -83,8 +101,11 @@ it('a restricted user relays several prefixes, and is warned about their watches
   for (const prefix of ['shop:', 'blog:']) await relay.logged(`'${prefix}' has caught up`);
   await relay.logged("the watch on public.products for 'shop:' has tags");
   await relay.logged("no table is watched for 'blog:'");
-  await client.set('blog:post', 'text');
-  expect(await waitFor('a hit', () => client.get('blog:post'))).toBe('text');
+  await fill(client, 'shop:post');
+  await relay.runner.terminate();
+  shell.start(`${run} --prefix blog: --manual-invalidation ${login}`);
+  await fill(client, 'blog:post');
+  expect(await waitFor('a hit', () => client.get('blog:post'))).toBe('0');
   const { code, stderr } = await shell.attempt(`${run} --prefix other: ${login}`);
   expect([code, stderr]).toEqual([1, expect.stringMatching(/^tgcache-node: .*NOPERM.*\n$/)]);
 });

@@ -12,6 +12,7 @@ import {
   type ReadSpec,
   type WriteSpec,
 } from '../../specs/command-spec.js';
+import { hasRelayedPrefixes, relayedRefusal } from '../../specs/relayed-writes.js';
 import { commonSlot, NO_SLOT, refusalOfSlot, slotOfKeys } from '../../specs/slot-guard.js';
 import { noCheck, writeSpec } from '../../specs/spec-helpers.js';
 
@@ -35,7 +36,8 @@ export function makeExecSpec(commandOf: CommandOf): WriteSpec {
     if (!watchesHold(context, args)) return reply.nilArray();
     const elsewhere = refusalOfShard(context, args, commandOf);
     if (elsewhere !== null) return reply.error(elsewhere);
-    const refusal = refusalOfParts(context, args, commandOf);
+    const refusal =
+      refusalOfParts(context, args, commandOf) ?? refusalOfRelays(context, args, commandOf);
     if (refusal !== null) return reply.error(discardedText(refusal));
     new TransactionRun(context, context, args, commandOf).run(reply);
   };
@@ -83,6 +85,19 @@ function refusalOfParts(
   forEachQueued(args, (opcode, queued) => {
     const spec = commandOf(opcode);
     if (spec.kind === 'write') refusal ??= parts.refusal(spec, queued, level);
+  });
+  return refusal;
+}
+
+/** Returns an error text if the transaction watches keys, and has a write that a relay forbids. */
+function refusalOfRelays(context: ApplyContext, args: Args, commandOf: CommandOf): string | null {
+  const hasWatches = args.length(1) > 0;
+  if (!hasWatches || !hasRelayedPrefixes(context)) return null;
+  let refusal: string | null = null;
+  forEachQueued(args, (opcode, queued, database) => {
+    const spec = commandOf(opcode);
+    if (spec.kind === 'write' && spec.check(queued, context.level) === null)
+      refusal ??= relayedRefusal(context, spec, queued, { database, isDependent: true });
   });
   return refusal;
 }

@@ -18,7 +18,7 @@ import {
 import { checkExpire, dueOf } from '../../values/expire-time.js';
 import { checkPosition, isUnchangedSince } from './guarded-fills.js';
 import { setExpiring } from './set.js';
-import { type StringOptions, stringOptions } from './string-options.js';
+import { type StringOptions, storingOf, stringOptions } from './string-options.js';
 import { findString, isString, peekString } from './string-values.js';
 import { conditionAt, digestOfValue, valueConditionHolds, valueIs } from './value-condition.js';
 
@@ -165,6 +165,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
     {
       keys: withKeyUses({ first: 2, last: -1, step: 2, countAt: 1 }, 'OW update'),
       flags: ['denyoom', 'movablekeys'],
+      storing: (args) => storingOf(stringOptions(args, endOfPairs(args), 'msetex')!),
       since: '8.4.0',
       complexity: 'O(N)',
       summary: 'Stores several strings atomically, with an optional condition and a shared TTL.',

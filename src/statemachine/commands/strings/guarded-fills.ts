@@ -6,6 +6,7 @@
  * the slot changes its owner. So a position is no longer accepted after the slot has moved, even if
  * it has come back, because the key may have changed in the other shard.
  */
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
@@ -41,6 +42,20 @@ export function isUnchangedSince(
   if (suffix !== positionSuffixOf(context, args, key)) return false;
   const name = new ByteRange(args.bytes, args.start(key), args.end(key));
   return context.keyspace.isUnchangedSince(Number(index), name, context.database);
+}
+
+/**
+ * Checks SET's option RELAYED. A deadline without a proof isn't enough, because it may be about to
+ * lapse or be retired, which would expose the value.
+ */
+export function isRelayed({ keyspace, database, nowMs }: ApplyContext, args: Args): boolean {
+  const { relayed } = keyspace;
+  const deadline = relayed.covering(args, 1, database);
+  if (deadline !== undefined) return deadline.untilMs > 0;
+  const key = args.text(1, agreedLimits.relayedPrefixBytesMax);
+  const prefix = key.slice(0, key.search(/[:/]/) + 1);
+  relayed.mistakes.note({ kind: 'unrelayed-fill', database, prefix, key, atMs: nowMs });
+  return false;
 }
 
 export function guardsHold(context: ApplyContext, args: Args, keys: readonly number[]): boolean {

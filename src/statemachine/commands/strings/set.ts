@@ -10,13 +10,20 @@ import {
   noCheck,
   oneKey,
   pairKeys,
+  storesPlainly,
   syntaxError,
   withKeyUses,
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { checkExpire, dueOf, type ExpireUnit, unitAt } from '../../values/expire-time.js';
-import { checkPosition, guardsHold, isUnchangedSince, positionOfFill } from './guarded-fills.js';
-import { type StringOptions, stringOptions } from './string-options.js';
+import {
+  checkPosition,
+  guardsHold,
+  isRelayed,
+  isUnchangedSince,
+  positionOfFill,
+} from './guarded-fills.js';
+import { type StringOptions, storingOf, stringOptions } from './string-options.js';
 import { isString, peekString, replyString } from './string-values.js';
 import { conditionAt, valueConditionHolds } from './value-condition.js';
 
@@ -93,7 +100,10 @@ export function setExpiring(
   if (expired) context.notify('x', 'expired', args, key);
 }
 
-/** Returns the cluster level that SET's options need. */
+/**
+ * Returns the cluster level that SET's options need. RELAYED is left out, so that it fails instead
+ * of raising the level. Applications send it without anyone having decided to end an upgrade.
+ */
 function levelOfOptions({ positionAt, noEvict, reloadable, retain }: StringOptions): number {
   if (reloadable || retain) return Level.reloadableKeys;
   return positionAt !== 0 || noEvict ? Level.guardedFills : firstLevel;
@@ -110,6 +120,7 @@ function checkSet(args: Args, level: number): string | null {
   if (args.count === 3) return null;
   const options = stringOptions(args, 3, 'set');
   if (options === null || level < levelOfOptions(options)) return syntaxError;
+  if (options.relayed && level < Level.pairedRelays) return syntaxError;
   const error = options.positionAt === 0 ? null : checkPosition(args, options.positionAt);
   if (error !== null) return error;
   return options.unit === null
@@ -152,9 +163,10 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
 function allowsSet(
   context: ApplyContext,
   args: Args,
-  { nx, xx, condition, positionAt, guardsAt }: StringOptions,
+  { nx, xx, condition, positionAt, guardsAt, relayed }: StringOptions,
   record: number,
 ): boolean | string {
+  if (relayed && !isRelayed(context, args)) return false;
   if (guardsAt !== null && !guardsHold(context, args, guardsAt)) return false;
   if (positionAt !== 0) return isUnchangedSince(context, args, 1, positionAt);
   if (nx) return record === ABSENT;
@@ -182,6 +194,7 @@ function setWithTtl(opcode: number, name: string, unit: ExpireUnit, word: string
   const described = {
     keys: withKeyUses(oneKey, 'OW update'),
     flags: denyoom,
+    storing: storesPlainly,
     since: unit === 'EX' ? '2.0.0' : '2.6.0',
     summary: `Stores a string with a TTL in ${word}.`,
     syntax: `key ${word} value`,
@@ -216,6 +229,7 @@ export const setCommands: readonly WriteSpec[] = [
     {
       keys: setKeys,
       levelOf: levelOfSet,
+      storing: (args) => storingOf(stringOptions(args, 3, 'set')!),
       flags: denyoom,
       summary: 'Stores a string, replacing any existing value.',
       syntax:
@@ -223,7 +237,7 @@ export const setCommands: readonly WriteSpec[] = [
         'IFDNE ifdne-digest | IFUNCHANGED position] [GET] [EX seconds | PX milliseconds | ' +
         'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] ' +
         '[GUARD guard-key guard-value [GUARD guard-key guard-value ...]] [WITHPOSITION] ' +
-        '[NOEVICT] [RELOADABLE | RETAIN]',
+        '[RELAYED] [NOEVICT] [RELOADABLE | RETAIN]',
     },
     checkSet,
     applySet,
@@ -272,6 +286,7 @@ export const setCommands: readonly WriteSpec[] = [
     {
       flags: denyoom,
       keys: withKeyUses(pairKeys, 'OW update'),
+      storing: storesPlainly,
       since: '1.0.1',
       complexity: 'O(N)',
       summary: 'Stores several strings atomically.',

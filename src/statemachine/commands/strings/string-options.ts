@@ -15,6 +15,8 @@ export interface StringOptions {
   reloadable: boolean;
   /** True with RETAIN, which makes NX take that mark from an existing value. */
   retain: boolean;
+  /** True with RELAYED, which makes a guarded fill require that a relay invalidates its key. */
+  relayed: boolean;
   /** True with WITHPOSITION, which makes a guarded fill reply with its log position. */
   withPosition: boolean;
   /** The index of IFUNCHANGED's position argument, or 0 without that option. */
@@ -47,6 +49,7 @@ export function stringOptions(args: Args, from: number, command: Command): Strin
     noEvict: false,
     reloadable: false,
     retain: false,
+    relayed: false,
     withPosition: false,
     positionAt: 0,
     guardsAt: null,
@@ -78,8 +81,16 @@ export function stringOptions(args: Args, from: number, command: Command): Strin
   const clash = conditions > 1 || ((found.keepTtl || found.persist) && found.unit !== null);
   if (clash || (found.noEvict && found.unit === null)) return null;
   if (found.retain && (!found.nx || found.reloadable)) return null;
+  if (found.relayed && (found.positionAt === 0 || found.guardsAt !== null)) return null;
   if (found.positionAt === 0) return found.guardsAt !== null || found.withPosition ? null : found;
   return conditions > 0 || found.get ? null : found;
+}
+
+/** Implements `WriteSpec.storing`. */
+export function storingOf(options: StringOptions): 'fill' | 'condition' | 'plain' {
+  const { positionAt, nx, xx, get, condition } = options;
+  if (positionAt !== 0) return 'fill';
+  return nx || xx || get || condition !== null ? 'condition' : 'plain';
 }
 
 /** Takes an option that is a single word. Returns false if the command has no such option. */
@@ -110,6 +121,7 @@ function takeOwnOption(args: Args, at: number, found: StringOptions): number {
   else if (args.is(at, 'NOEVICT')) found.noEvict = true;
   else if (args.is(at, 'RELOADABLE')) found.reloadable = true;
   else if (args.is(at, 'RETAIN')) found.retain = true;
+  else if (args.is(at, 'RELAYED')) found.relayed = true;
   else return 0;
   return 1;
 }

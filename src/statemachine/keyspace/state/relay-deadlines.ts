@@ -8,6 +8,29 @@ import type { Args } from '../../../resp/args.js';
 import { latin1Bytes } from '../../bytes/latin1.js';
 import { isLibraryKey } from '../../bytes/library-keys.js';
 import { startsWith } from '../../bytes/prefixes.js';
+import { RelayMistakes } from './relay-mistakes.js';
+
+/** The PostgreSQL database whose proofs move a deadline. */
+export interface Pairing {
+  /** The system identifier and the database's oid, which a physical copy has too. */
+  readonly id: string;
+  /** The database's name, which is only used in messages. */
+  readonly name: string;
+  readonly addresses: readonly string[];
+  /** Identifies the running server that a relay last reached at one of the addresses. */
+  readonly server: string;
+  /**
+   * What invalidates the prefix: a watch (`some`), the application (`manual`) or nothing (`none`).
+   * `unknown` is like `none`, for a prefix that was relayed like that before it was paired.
+   */
+  readonly watches: 'some' | 'manual' | 'none' | 'unknown';
+  /** When it lapses. Null unless it is *tentative*: automatic, and without a proof so far. */
+  readonly lapsesAtMs: number | null;
+  /** Until this time, another database can contest the pairing. */
+  readonly newUntilMs: number;
+  /** Describes the database that has contested it, or is null. */
+  readonly rival: string | null;
+}
 
 /** All times are log times, and all texts have one character per byte. */
 export interface RelayDeadline {
@@ -21,6 +44,25 @@ export interface RelayDeadline {
   readonly reportedMs: number;
   /** Why that relay had no proof. Empty if it had one. */
   readonly cause: string;
+  /** Absent until a relay has identified its database, which needs `Level.pairedRelays`. */
+  readonly pairing?: Pairing;
+}
+
+export function isTentative({ pairing }: Pick<RelayDeadline, 'pairing'>): boolean {
+  return pairing !== undefined && pairing.lapsesAtMs !== null;
+}
+
+export function hasLapsed({ pairing }: RelayDeadline, nowMs: number): boolean {
+  return (pairing?.lapsesAtMs ?? Number.POSITIVE_INFINITY) <= nowMs;
+}
+
+/** Describes a database for operators. */
+export function describeDatabase({
+  id,
+  name,
+  addresses,
+}: Pick<Pairing, 'id' | 'name' | 'addresses'>): string {
+  return `'${name}' (ID ${id}) at ${addresses.join(' or ')}`;
 }
 
 /** Returns true if a relay has reported recently. */
@@ -30,6 +72,7 @@ export function hasRelay({ reportedMs }: RelayDeadline, nowMs: number): boolean 
 
 export class RelayDeadlines {
   all: readonly RelayDeadline[] = [];
+  readonly mistakes = new RelayMistakes();
   /** The earliest deadline. Until then, this comparison is all that a read costs. */
   private firstMs = Number.POSITIVE_INFINITY;
   /** The bytes of each prefix in `all`. */
@@ -43,6 +86,17 @@ export class RelayDeadlines {
 
   find(database: number, prefix: string): RelayDeadline | undefined {
     return this.all.find((each) => each.database === database && each.prefix === prefix);
+  }
+
+  /** Returns the deadline that covers the key in argument `index`. Library keys have none. */
+  covering(args: Args, index: number, database: number): RelayDeadline | undefined {
+    const { all, prefixes } = this;
+    for (let at = 0; at < all.length; at++) {
+      if (all[at]!.database !== database) continue;
+      if (startsWith(args.bytes, args.start(index), args.end(index), prefixes[at]!))
+        return isLibraryKey(args, index) ? undefined : all[at];
+    }
+    return undefined;
   }
 
   /** Returns true if, at this log time, a read of the key in argument `index` must miss. */

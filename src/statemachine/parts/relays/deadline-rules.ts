@@ -1,16 +1,25 @@
 /** The changes to the relayed prefixes' deadlines that several commands share. */
 import { slotOfPrefix } from '../../bytes/hash-slot.js';
 import type { KeyProtection, StreamedView } from '../../keyspace/keyspace-view.js';
-import type { RelayDeadline } from '../../keyspace/state/relay-deadlines.js';
+import {
+  isTentative,
+  type Pairing,
+  type RelayDeadline,
+} from '../../keyspace/state/relay-deadlines.js';
 
 type RelayedKeyspace = Pick<StreamedView, 'relayed' | 'nowMs'> & Pick<KeyProtection, 'setRelayed'>;
 
-/** A deadline that travels with migrating slots. Its time is already in the target's log time. */
-export type MovedDeadline = Pick<RelayDeadline, 'database' | 'prefix' | 'untilMs'>;
+/** A deadline that travels with migrating slots. Its times are already in the target's log time. */
+export type MovedDeadline = Pick<RelayDeadline, 'database' | 'prefix' | 'untilMs' | 'pairing'>;
 
 /** Returns the state of a prefix for which no relay has proven anything. */
-export function unproven({ database, prefix }: Omit<MovedDeadline, 'untilMs'>): RelayDeadline {
-  return { database, prefix, untilMs: 0, passesFromMs: null, reportedMs: 0, cause: '' };
+export function unproven({
+  database,
+  prefix,
+  pairing,
+}: Omit<MovedDeadline, 'untilMs'>): RelayDeadline {
+  const deadline = { database, prefix, untilMs: 0, passesFromMs: null, reportedMs: 0, cause: '' };
+  return pairing === undefined ? deadline : { ...deadline, pairing };
 }
 
 /** Adds a deadline, or replaces the one for the same database and prefix. */
@@ -30,10 +39,17 @@ export function movedDeadlines(
   isMoving: Uint8Array,
   shiftMs: number,
 ): MovedDeadline[] {
-  return relayed.all.flatMap(({ database, prefix, untilMs }) => {
+  const shifted = (ms: number) => (ms === 0 ? 0 : ms + shiftMs);
+  return relayed.all.flatMap(({ database, prefix, untilMs, pairing }) => {
     const slot = slotOfPrefix(prefix);
     if (slot !== null && isMoving[slot] === 0) return [];
-    return { database, prefix, untilMs: untilMs === 0 ? 0 : untilMs + shiftMs };
+    const moved = { database, prefix, untilMs: shifted(untilMs) };
+    if (pairing === undefined) return moved;
+    const lapsesAtMs = pairing.lapsesAtMs === null ? null : shifted(pairing.lapsesAtMs);
+    return {
+      ...moved,
+      pairing: { ...pairing, lapsesAtMs, newUntilMs: shifted(pairing.newUntilMs) },
+    };
   });
 }
 
@@ -45,6 +61,18 @@ export function takeDeadlines(keyspace: RelayedKeyspace, moved: readonly MovedDe
   for (const each of moved) {
     const own = keyspace.relayed.find(each.database, each.prefix);
     const untilMs = Math.min(each.untilMs, own?.untilMs ?? each.untilMs);
-    putDeadline(keyspace, { ...(own ?? unproven(each)), untilMs, passesFromMs: keyspace.nowMs });
+    const { pairing: _replaced, ...rest } = own ?? unproven(each);
+    const pairing = own === undefined ? each.pairing : mergedPairing(own, each);
+    const passesFromMs = keyspace.nowMs;
+    putDeadline(keyspace, { ...rest, untilMs, passesFromMs, ...(pairing && { pairing }) });
   }
+}
+
+/**
+ * The source's pairing wins, because ours may be left over from when we last had such keys. The
+ * result only lapses if both would have, because a lapse exposes the prefix's values.
+ */
+function mergedPairing(own: RelayDeadline, moved: MovedDeadline): Pairing | undefined {
+  if (isTentative(moved)) return own.pairing;
+  return moved.pairing ?? (isTentative(own) ? undefined : own.pairing);
 }

@@ -10,7 +10,7 @@ import type { DatabaseWatcher } from '../../specs/command-spec.js';
 import type { Part, PartHost } from '../part.js';
 import { ChunkedText, tableView } from '../text-chunks.js';
 import { unproven } from './deadline-rules.js';
-import { relayCommands } from './relay-commands.js';
+import { relayCommands, relayLapseSpec } from './relay-commands.js';
 
 const chunkKind = 105;
 
@@ -47,7 +47,7 @@ class RelaysRestorer extends ChunkedText {
 }
 
 export const relaysPart: Part<Relays> = {
-  commands: relayCommands,
+  commands: [...relayCommands, relayLapseSpec],
   create: ({ keyspace }) => new Relays(keyspace),
   stored: {
     name: 'relay-deadlines',
