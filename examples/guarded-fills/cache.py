@@ -6,14 +6,14 @@ import sys
 import redis
 
 
-def get_or_load(client, key, load, ttl=600):
+def get_or_load(client, key, load, ttl=600, options=()):
     position, value = client.execute_command("TGCACHE", "GET", key)
     if value is not None:
         return value
     value = load()
     try:
         # The cluster refuses this if the key was written or deleted since the miss.
-        client.execute_command("SET", key, value, "EX", ttl, "IFUNCHANGED", position)
+        client.execute_command("SET", key, value, "EX", ttl, "IFUNCHANGED", position, *options)
     except redis.RedisError as error:
         logging.warning("%s may not be cached: %s", key, error)
     return value

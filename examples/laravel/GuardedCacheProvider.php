@@ -1,10 +1,10 @@
 <?php
 
-namespace App\Cache;
+namespace Tgcache\Laravel;
 
 use Illuminate\Support\ServiceProvider;
 
-/** Adds the cache driver "tgcache", which takes the same options as "redis". */
+/** Adds the cache driver "tgcache", which takes the options of "redis", and "relayed". */
 class GuardedCacheProvider extends ServiceProvider
 {
     public function register(): void
@@ -15,6 +15,7 @@ class GuardedCacheProvider extends ServiceProvider
             $classes = $app['config']['cache.serializable_classes'] ?? null;
             $store = new GuardedStore($app['redis'], $prefix, $connection, $classes);
             $store->setLockConnection($config['lock_connection'] ?? $connection);
+            $store->setRelayed($config['relayed'] ?? false);
 
             $repository = new GuardedRepository($store, $config);
             if (($config['events'] ?? true) && $app->bound('events')) {

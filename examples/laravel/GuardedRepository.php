@@ -1,6 +1,6 @@
 <?php
 
-namespace App\Cache;
+namespace Tgcache\Laravel;
 
 use Closure;
 use Illuminate\Cache\Repository;

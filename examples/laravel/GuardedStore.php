@@ -1,6 +1,6 @@
 <?php
 
-namespace App\Cache;
+namespace Tgcache\Laravel;
 
 use Closure;
 use Illuminate\Cache\RedisStore;
@@ -14,6 +14,14 @@ class GuardedStore extends RedisStore
 {
     /** The positions of the fills that are being written right now, by key. */
     private array $positions = [];
+
+    private bool $isRelayed = false;
+
+    /** Makes fills depend on a relay that invalidates their keys. */
+    public function setRelayed(bool $isRelayed): void
+    {
+        $this->isRelayed = $isRelayed;
+    }
 
     /** Passes the result of $load to $write, whose write is refused if the key has changed since. */
     public function fill(string $key, Closure $load, Closure $write): mixed
@@ -40,24 +48,53 @@ class GuardedStore extends RedisStore
 
     public function put($key, $value, $seconds)
     {
-        return isset($this->positions[(string) $key])
-            ? $this->putIfUnchanged((string) $key, $value, ['EX', (int) max(1, $seconds)])
-            : parent::put($key, $value, $seconds);
+        return match (true) {
+            isset($this->positions[(string) $key]) => $this->putIfUnchanged((string) $key, $value, ['EX', (int) max(1, $seconds)]),
+            $this->isRelayed => $this->drop((string) $key),
+            default => parent::put($key, $value, $seconds),
+        };
+    }
+
+    public function putMany(array $values, $seconds)
+    {
+        if (! $this->isRelayed) {
+            return parent::putMany($values, $seconds);
+        }
+
+        return ! in_array(false, array_map(fn ($key) => $this->drop((string) $key), array_keys($values)));
     }
 
     public function forever($key, $value)
     {
-        return isset($this->positions[(string) $key])
-            ? $this->putIfUnchanged((string) $key, $value, [])
-            : parent::forever($key, $value);
+        return match (true) {
+            isset($this->positions[(string) $key]) => $this->putIfUnchanged((string) $key, $value, []),
+            $this->isRelayed => $this->drop((string) $key),
+            default => parent::forever($key, $value),
+        };
+    }
+
+    /** A relayed prefix would drop the value. Having it expire also works before a relay has come. */
+    private function drop(string $key): bool
+    {
+        return $this->canGuard() ? (bool) $this->command('SET', $this->fullKey($key), '', 'PXAT', 1) : $this->forget($key);
     }
 
     private function putIfUnchanged(string $key, mixed $value, array $ttl): bool
     {
-        $options = [...$ttl, 'IFUNCHANGED', $this->positions[$key]];
+        $words = ['SET', $this->fullKey($key), $this->encode($value), ...$ttl, 'IFUNCHANGED', $this->positions[$key]];
         unset($this->positions[$key]);
+        if ($this->isRelayed) {
+            try {
+                return (bool) $this->command(...[...$words, 'RELAYED']);
+            } catch (RuntimeException $error) {
+                // A cluster below level 16 doesn't know RELAYED, and gets an ordinary fill.
+                if (! str_starts_with($error->getMessage(), 'ERR syntax error')) {
+                    throw $error;
+                }
+            }
+        }
 
-        return (bool) $this->command('SET', $this->fullKey($key), $this->encode($value), ...$options);
+        return (bool) $this->command(...$words);
     }
 
     private function canGuard(): bool

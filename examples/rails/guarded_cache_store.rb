@@ -71,7 +71,8 @@ class GuardedCacheStore < ActiveSupport::Cache::RedisCacheStore
   end
   RENEWER = Renewer.new
 
-  def initialize(fence_leading_wildcards: true, **options)
+  def initialize(fence_leading_wildcards: true, relayed: false, **options)
+    @relayed = relayed
     @fence_leading_wildcards = fence_leading_wildcards
     super(**options)
   end
@@ -126,6 +127,7 @@ class GuardedCacheStore < ActiveSupport::Cache::RedisCacheStore
   end
 
   def write_entry(key, entry, **options)
+    return drop_entry(key) if @relayed && !options.key?(:if_unchanged) && !options[:unless_exist]
     return super unless options.key?(:if_unchanged)
 
     # The request's local cache has remembered the miss.
@@ -140,9 +142,33 @@ class GuardedCacheStore < ActiveSupport::Cache::RedisCacheStore
       borrow do |client|
         key = full_key(client, key)
         # tgcache refuses this if the key was written or deleted since that position.
-        node_for(client, key).call("SET", key, payload, *ttl, "IFUNCHANGED", position) == "OK"
+        send_fill(node_for(client, key), ["SET", key, payload, *ttl, "IFUNCHANGED", position]) == "OK"
       end
     end
+  end
+
+  def write_multi_entries(entries, **options)
+    @relayed ? entries.each { |key, entry| write_entry(key, entry, **options) } : super
+  end
+
+  # A relayed prefix would drop the value. Having it expire also works before a relay has come.
+  def drop_entry(key)
+    local_cache&.delete_entry(key)
+    failsafe(:write_entry, returning: false) do
+      borrow do |client|
+        key = full_key(client, key)
+        node_for(client, key).call("SET", key, "", "PXAT", 1) == "OK"
+      end
+    end
+  end
+
+  # A cluster below level 16 doesn't know RELAYED, and gets an ordinary fill.
+  def send_fill(node, words)
+    node.call(*words, *("RELAYED" if @relayed))
+  rescue Redis::CommandError => error
+    raise unless @relayed && error.message.start_with?("ERR syntax error")
+
+    node.call(*words)
   end
 
   # This must match the stock store, because `with` goes around a Redis::Namespace and `then` doesn't.

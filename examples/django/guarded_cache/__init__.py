@@ -5,6 +5,7 @@ from numbers import Number
 from asgiref.sync import sync_to_async
 from django.core.cache.backends.base import DEFAULT_TIMEOUT
 from django.db import connections
+from redis import ResponseError
 
 from .renewal import Fill, renewing
 
@@ -19,8 +20,22 @@ def now_and_on_commit(delete):
     return delete()
 
 
+def execute(client, words):
+    """Sends a command. A cluster below level 16 doesn't know RELAYED, and gets an ordinary fill."""
+    try:
+        return client.execute_command(*words)
+    except ResponseError as error:
+        if words[-1] != "RELAYED" or str(error) != "syntax error":
+            raise
+        return client.execute_command(*words[:-1])
+
+
 class GuardedFills:
     """A mixin for a Redis backend that provides _send, _full_key and _encode."""
+
+    def __init__(self, server, params):
+        super().__init__(server, params)
+        self._is_relayed = bool(params.get("RELAYED"))
 
     def get_or_set(self, key, default, timeout=DEFAULT_TIMEOUT, version=None):
         if not callable(default):
@@ -53,7 +68,20 @@ class GuardedFills:
         if timeout is None or timeout > 0:
             ttl = [] if timeout is None else ["PX", max(1, int(timeout * 1000))]
             # tgcache refuses this if the key was written or deleted since that position.
-            self._send(fill.key, "SET", fill.key, self._encode(value), *ttl, "IFUNCHANGED", fill.position)
+            guard = ["IFUNCHANGED", fill.position, *(["RELAYED"] if self._is_relayed else [])]
+            self._send(fill.key, "SET", fill.key, self._encode(value), *ttl, *guard)
+
+    def set(self, key, value, timeout=DEFAULT_TIMEOUT, version=None, *args, **options):
+        if not self._is_relayed or args or options.get("nx") or options.get("xx"):
+            return super().set(key, value, timeout, version, *args, **options)
+        # A relayed prefix would drop the value. Having it expire also works before a relay has come.
+        key = self._full_key(key, version)
+        return self._send(key, "SET", key, "", "PXAT", 1) is not None
+
+    def set_many(self, data, timeout=DEFAULT_TIMEOUT, version=None, *args, **options):
+        if not self._is_relayed:
+            return super().set_many(data, timeout, version, *args, **options)
+        return [key for key in data if not self.set(key, None, version=version)]
 
     async def aget_or_set(self, *args, **kwargs):
         return await sync_to_async(self.get_or_set)(*args, **kwargs)

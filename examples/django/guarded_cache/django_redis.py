@@ -6,7 +6,7 @@ from django_redis.client import HerdClient, ShardClient
 from django_redis.exceptions import ConnectionInterrupted
 from redis import RedisError
 
-from . import GuardedFills, now_and_on_commit
+from . import GuardedFills, execute, now_and_on_commit
 
 # This excludes a plain "*", which always needs its fence.
 LEADING_WILDCARD = re.compile(r"\*+[^*]")
@@ -46,7 +46,7 @@ class GuardedCache(GuardedFills, RedisCache):
         """Returns the client that answered, and its reply."""
         for client in self._writable_clients():
             try:
-                return client, client.execute_command(*words)
+                return client, execute(client, words)
             except RedisError as error:
                 cause = error
         raise ConnectionInterrupted(connection=client) from cause

@@ -110,6 +110,12 @@ const tools = {
   'django-5': ['.ci/tools --all', djangoPython, '-c', 'import django, redis'],
   rails: [apt('ruby-activesupport'), 'ruby', '-ractive_support', '-e', '0'],
   'redis-rb': [apt('ruby-redis'), 'ruby', '-rredis', '-e', '0'],
+  bundler: [apt('ruby-bundler'), 'bundle', '--version'],
+  composer: [apt('composer'), 'sh', '-c', 'command -v composer'],
+  setuptools: [
+    apt('python3-pip python3-setuptools python3-wheel'),
+    ...[python, '-c', 'import setuptools, wheel, pip'],
+  ],
   railties: [apt('ruby-railties'), 'ruby', '-rrails', '-e', '0'],
   'redis-namespace': [
     apt('ruby-redis-namespace ruby-connection-pool'),

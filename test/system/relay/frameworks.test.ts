@@ -3,169 +3,69 @@
  * earlier. Each fault lasts longer than that, while the rows keep changing.
  */
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { slotOf } from '../../../src/statemachine/api/slots.js';
-import { TypedPage } from '../../docs/typed-page.js';
-import { startClient } from '../../harness/clients/process-client.js';
-import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { type TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { PostgresServer } from '../../harness/processes/shared/postgres.js';
 import { makeTemporaryDir, removeDir } from '../../harness/processes/shared/runner.js';
-import { djangoPython, needs, python, type Tool } from '../../harness/processes/tools.js';
-import { Shop, sharedServer, update } from '../client/postgres/shop.js';
+import { quote } from '../../harness/processes/shell.js';
+import { needs } from '../../harness/processes/tools.js';
+import { Shop, sharedServer } from '../client/postgres/shop.js';
+import { extractReleased, lastRelease } from '../cluster/upgrade/releases.js';
+import { programOf, VersionedCluster } from '../cluster/upgrade/versions.js';
+import {
+  type Application,
+  django,
+  djangoRedis,
+  laravel,
+  plain,
+  rails,
+  startApplications,
+  startCluster,
+} from './applications.js';
 import { RelayShell } from './relays.js';
 
 const server = sharedServer();
-const boundMs = 6000;
-const ids = [1, 2, 3];
-const examples = path.join(import.meta.dirname, '../../../examples');
-const PYTHONPATH = ['django', 'guarded-fills'].map((name) => path.join(examples, name)).join(':');
 
-interface Application {
-  readonly name: string;
-  readonly tools: readonly Tool[];
-  readonly program: readonly [interpreter: string, script: string];
-  /** The commands that watch the table and run the relay. */
-  readonly commands: readonly [watch: string, run: string];
-}
-
-function commandsOf(example: string): Application['commands'] {
-  const page = TypedPage.read(`examples/${example}/README.md`);
-  return [page.take('psql'), page.take('tgcache-node relay run')];
-}
-
-const django: Application = {
-  name: 'Django',
-  tools: ['django-5'],
-  program: [djangoPython, 'django_rows.py'],
-  commands: commandsOf('django'),
-};
-const plain: Application = {
-  name: 'redis-py',
-  tools: ['redis-py'],
-  program: [python, 'plain_rows.py'],
-  commands: [
-    commandsOf('laravel')[0].replace('shop:', 'plain:'),
-    'tgcache-node relay run --prefix plain: --connect 127.0.0.1:7001',
-  ],
-};
-const rails: Application = {
-  name: 'Rails',
-  tools: ['rails', 'redis-rb'],
-  program: ['ruby', 'rails_rows.rb'],
-  commands: commandsOf('rails'),
-};
-const laravel: Application = {
-  name: 'Laravel',
-  tools: ['laravel', 'laravel-events', 'phpredis', 'predis'],
-  program: ['php', 'laravel_rows.php'],
-  commands: commandsOf('laravel'),
-};
-
-async function startSite(cluster: TestCluster, applications: readonly Application[]) {
-  const shop = await Shop.createUnwatched(server());
+async function startSite(
+  cluster: TestCluster,
+  applications: readonly Application[],
+  database: { readonly port: number } = server(),
+) {
+  const shop = await Shop.createUnwatched(database);
   await shop.source.install();
   const address = cluster.address((await cluster.followers())[0] ?? 'n1');
-  const shell = new RelayShell(server(), shop.database, `${address.host}:${address.port}`);
+  const shell = new RelayShell(database, shop.database, `${address.host}:${address.port}`);
   const watch = () => shell.run(applications.map(({ commands }) => commands[0]).join('\n'));
   await watch();
   const relays = applications.map(({ commands }) => shell.start(commands[1]));
   for (const { logged } of relays) await logged('has caught up');
-  const env = { ...shell.env, PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' };
-  const clients = applications.map(({ name, program: [interpreter, script] }) => {
-    const client = startClient(interpreter, `recipes/${script}`, 'rows', [address], env);
-    onTestFinished(() => void client.close());
-    return { name, ...client };
-  });
-  const changes: { id: number; price: number; atMs: number }[] = [];
-
-  async function change(): Promise<void> {
-    for (const id of ids) {
-      const [price] = await shop.sql(`${update(id)} RETURNING price`);
-      changes.push({ id, price: Number(price), atMs: performance.now() });
-    }
-  }
-
-  /** Checks a read of each row. Returns `hit`, `miss` or the error for each. */
-  async function readAll(): Promise<string[]> {
-    const reads = clients.flatMap(({ name, ask }) =>
-      ids.map(async (id) => {
-        const dueMs = performance.now() - boundMs;
-        const least =
-          changes.filter((each) => each.id === id && each.atMs <= dueMs).at(-1)?.price ?? 0;
-        const reply = await ask('read', String(id)).catch((error: Error) => error);
-        if (reply instanceof Error) return `${name}: ${reply.message}`;
-        const [price, origin] = reply!.split(' ');
-        expect(Number(price), `${name} reads product ${id}`).toBeGreaterThanOrEqual(least);
-        return origin!;
-      }),
-    );
-    return Promise.all(reads);
-  }
-
-  async function untilHits(): Promise<void> {
-    const endMs = performance.now() + 60_000;
-    let outcomes = await readAll();
-    while (outcomes.some((each) => each !== 'hit') && performance.now() < endMs)
-      outcomes = await sleep(250).then(readAll);
-    expect(new Set(outcomes)).toEqual(new Set(['hit']));
-  }
-
-  /** Reads until all changes so far are due, and returns the outcomes of the reads after that. */
-  async function readPastBound(): Promise<string[]> {
-    const endMs = performance.now() + boundMs;
-    while (performance.now() < endMs) await sleep(250).then(readAll);
-    return readAll();
-  }
-
-  for (const { ask } of clients) await ask('log_in');
-  await untilHits();
-  return {
-    shop,
-    shell,
-    relays: relays.map(({ runner }) => runner),
-    watch,
-    change,
-    untilHits,
-    readPastBound,
-    async expectSessions(): Promise<void> {
-      for (const { name, ask } of clients)
-        expect(await waitFor(name, () => ask('read_session'))).toBe('ada');
-    },
-    /** Changes the rows during a fault that stops all invalidations, until `repair` is called. */
-    async missUntil(repair: () => unknown): Promise<void> {
-      await change();
-      expect(new Set(await readPastBound())).toEqual(new Set(['miss']));
-      await repair();
-      await untilHits();
-    },
-  };
+  const site = await startApplications(applications, { shop, shell, address });
+  await site.untilHits();
+  return { ...site, shop, shell, address, watch, relays: relays.map(({ runner }) => runner) };
 }
 
-async function startCluster(
-  applications: readonly Application[],
-  options: Parameters<typeof TestCluster.start>[0],
-): Promise<TestCluster> {
-  for (const tool of applications.flatMap(({ tools }) => tools)) needs(tool);
-  const cluster = await TestCluster.start(options);
-  onTestFinished(() => cluster.destroy());
-  return cluster;
-}
-
-it('all four miss while their relays are killed or paused', async () => {
-  const sites = [[django, plain], [rails], [laravel]];
-  const cluster = await startCluster(sites.flat(), { nodes: 1 });
-  for (const applications of sites) {
-    await cluster.command('n1', 'FLUSHALL');
-    const site = await startSite(cluster, applications);
+it.each([django, djangoRedis, rails, laravel])(
+  '$name misses while its relay is killed, paused or retired',
+  async (application) => {
+    const applications = application === django ? [django, plain] : [application];
+    const site = await startSite(await startCluster(applications, { nodes: 1 }), applications);
     const killAll = () => Promise.all(site.relays.map((relay) => relay.kill()));
+    const startAll = () => site.relays.map((relay) => relay.start());
     await killAll();
-    await site.missUntil(() => site.relays.map((relay) => relay.start()));
+    await site.missUntil(startAll);
     for (const relay of site.relays) relay.signal('SIGSTOP');
     await site.missUntil(() => site.relays.map((relay) => relay.signal('SIGCONT')));
-    await site.expectSessions();
     await killAll();
-  }
-}, 600_000);
+    for (const { commands } of applications)
+      await site.shell.run(commands[1].replace('relay run', 'relay retire'));
+    // An unguarded write must neither be read, nor keep the relay from pairing the prefix again.
+    await site.clients[0]!.ask('store', '1', '0');
+    await site.missUntil(startAll);
+    await site.expectSessions();
+  },
+  600_000,
+);
 
 it('Django and redis-py stay fresh through faults of the database and the cluster', async () => {
   const env: NodeJS.ProcessEnv = {};
@@ -238,4 +138,70 @@ it('Django and redis-py stay fresh when slots migrate to a new shard', async () 
   await migrate(2);
   await site.change().then(site.readPastBound).then(site.untilHits);
   await site.expectSessions();
+}, 600_000);
+
+it('a promotion behind the same address needs no operator', async () => {
+  const primary = await PostgresServer.create();
+  onTestFinished(() => primary.remove());
+  const site = await startSite(await startCluster([django], { nodes: 1 }), [django], primary);
+  const standby = await primary.standby();
+  onTestFinished(() => standby.remove());
+  await primary.crash();
+  await standby.start();
+  await site.readPastBound();
+  await site.shop.sql('SELECT pg_promote()');
+  await site.change().then(site.readPastBound).then(site.untilHits);
+  await site.shell.until('tgcache-node cluster status --check --connect 127.0.0.1:7001');
+}, 600_000);
+
+/** Returns the application with the last release's relay. */
+function withReleasedRelay(application: Application): Application {
+  const [watch, run] = application.commands;
+  // That build consists of ES modules, but its client library loads redis with require().
+  const preload = `data:text/javascript,import { createRequire } from "node:module";
+    globalThis.require = createRequire(process.argv[1]);`;
+  const released = [process.execPath, '--import', preload, programOf('last')].map(quote).join(' ');
+  return { ...application, commands: [watch, run.replace('tgcache-node', released)] };
+}
+
+it.each([[djangoRedis], [rails], [laravel]])(
+  '$name caches rows below the level of RELAYED',
+  async (application) => {
+    needs(...application.tools);
+    const { nodes } = await VersionedCluster.start('last', { nodes: 1 });
+    onTestFinished(() => nodes.destroy());
+    const site = await startSite(nodes, [application]);
+    await site.change().then(site.readPastBound).then(site.untilHits);
+  },
+  600_000,
+);
+
+it('a rolling upgrade of the nodes, the relay and the recipe needs no operator', async () => {
+  needs(...django.tools);
+  const cluster = await VersionedCluster.start('last');
+  onTestFinished(() => cluster.nodes.destroy());
+  const site = await startSite(cluster.nodes, [withReleasedRelay(django)]);
+  const dir = makeTemporaryDir();
+  onTestFinished(() => removeDir(dir));
+  extractReleased('examples/django', dir);
+  const install = () => ({ PYTHONPATH: path.join(dir, 'examples/django') });
+  const copy = await startApplications([{ ...django, install }], site);
+  const checkFresh = async () => {
+    for (const each of [copy, site])
+      await each.change().then(each.readPastBound).then(each.untilHits);
+  };
+
+  await cluster.replace('n1', 'this');
+  const relay = site.shell.start(django.commands[1]);
+  await relay.logged('has caught up');
+  for (const id of ['n2', 'n3']) await cluster.replace(id, 'this');
+  await checkFresh();
+  await cluster.works(lastRelease.level);
+
+  await cluster.nodes.command(await cluster.nodes.leader(), 'TGCACHE', 'RAISE-LEVEL');
+  await checkFresh();
+  await site.relays[0]!.terminate();
+  await checkFresh();
+  await site.expectSessions();
+  await site.shell.until('tgcache-node cluster status --check --connect 127.0.0.1:7001');
 }, 600_000);

@@ -50,7 +50,7 @@ export class RelayShell extends Shell<never> {
   private expand(script: string): string {
     return script
       .replaceAll('127.0.0.1:7001', this.address)
-      .replaceAll('tgcache-node', `${quote(process.execPath)} ${quote(program)}`)
+      .replaceAll(/(?<!\/)tgcache-node/g, `${quote(process.execPath)} ${quote(program)}`)
       .replaceAll('psql ', '"$PSQL" ');
   }
 }

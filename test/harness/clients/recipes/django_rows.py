@@ -14,19 +14,26 @@ from django.core.cache import caches
 readme = (Path(__file__).parents[4] / "examples/django/README.md").read_text()
 configuration = {}
 for block in re.findall(r"```python\n(CACHES.*?)```", readme, re.DOTALL):
-    exec(block.replace("127.0.0.1:7001", sys.argv[2]), configuration)
+    backend = os.environ.get("BACKEND_MODULE", "builtin")
+    exec(block.replace("127.0.0.1:7001", sys.argv[2]).replace("builtin", backend), configuration)
 settings.configure(CACHES=configuration["CACHES"], SECRET_KEY="test")
 django.setup()
 session = SessionStore()
 
 
 def log_in():
+    session.flush()
     session["user"] = "ada"
     session.save()
 
 
 def read_session():
     return SessionStore(session.session_key).get("user")
+
+
+def store(pk, price):
+    caches["rows"].set_many({f"product:{pk}": price})
+    caches["rows"].set(f"product:{pk}", price)
 
 
 def read(pk):

@@ -3,7 +3,9 @@
 error_reporting(E_ALL & ~E_DEPRECATED);
 foreach (['Cache', 'Redis', 'Events'] as $part) require "Illuminate/$part/autoload.php";
 require 'Predis/autoload.php';
-foreach (glob(__DIR__.'/../../../../examples/laravel/*.php') as $file) require $file;
+// With COMPOSER_AUTOLOAD, the recipe comes from an installed package.
+$autoload = getenv('COMPOSER_AUTOLOAD');
+foreach ($autoload ? [$autoload] : glob(__DIR__.'/../../../../examples/laravel/*.php') as $file) require $file;
 
 function makeCache(string $client, string $driver, string $port, array $store = [], array $options = [], bool $hasEvents = true, array $connections = [])
 {
@@ -22,6 +24,6 @@ function makeCache(string $client, string $driver, string $port, array $store = 
         ...$connections,
     ]);
     (new Illuminate\Cache\CacheServiceProvider($app))->register();
-    (new App\Cache\GuardedCacheProvider($app))->register();
+    (new Tgcache\Laravel\GuardedCacheProvider($app))->register();
     return $app['cache']->store('main');
 }

@@ -24,6 +24,8 @@ while ($line = fgets(STDIN)) {
     echo json_encode(['reply' => match ($words[0]) {
         'log_in' => (string) $sessions->put('session', 'ada'),
         'read_session' => $sessions->get('session'),
+        'store' => (string) ($rows->putMany(["product:$words[1]" => $words[2]], 600)
+            && $rows->put("product:$words[1]", $words[2], 600) && $rows->forever("product:$words[1]", $words[2])),
         'read' => read($rows, $words[1]),
     }]), "\n";
 }

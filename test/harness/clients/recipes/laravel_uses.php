@@ -23,7 +23,7 @@ $app['redis'] = new Illuminate\Redis\RedisManager($app, $serializer ? 'phpredis'
     'cache' => [...$server, 'database' => 1],
 ]);
 (new Illuminate\Cache\CacheServiceProvider($app))->register();
-(new App\Cache\GuardedCacheProvider($app))->register();
+(new Tgcache\Laravel\GuardedCacheProvider($app))->register();
 $cache = $app['cache'];
 
 $uses = [

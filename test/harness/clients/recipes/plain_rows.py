@@ -40,7 +40,7 @@ def read(pk):
         query = f"SELECT price FROM products WHERE id = {pk}"
         return subprocess.check_output([os.environ["PSQL"], os.environ["DATABASE_URL"], "-XAtc", query], text=True).strip()
 
-    price = get_or_load(Client(), f"plain:product:{pk}", load)
+    price = get_or_load(Client(), f"plain:product:{pk}", load, options=["RELAYED"])
     return f"{price} {origin}"
 
 

@@ -2,7 +2,7 @@
 require "json"
 require "logger"
 require "active_support/all"
-require_relative "../../../../examples/rails/guarded_cache_store"
+Bundler.require
 
 eval File.read("#{__dir__}/../../../../examples/rails/README.md")[/^ROWS = .*/].sub("127.0.0.1:7001", ARGV[1])
 SESSIONS = GuardedCacheStore.new(url: "redis://#{ARGV[1]}/1")
@@ -10,6 +10,12 @@ SESSIONS = GuardedCacheStore.new(url: "redis://#{ARGV[1]}/1")
 def log_in = SESSIONS.write("session", "ada").to_s
 
 def read_session = SESSIONS.read("session")
+
+def store(id, price)
+  ROWS.fetch_multi("product/#{id}") { price }
+  ROWS.write_multi({ "product/#{id}" => price })
+  ROWS.write("product/#{id}", price).to_s
+end
 
 def read(id)
   origin = "hit"
