@@ -1,6 +1,6 @@
 /** The operations on a prefix's keys that all relay commands share. */
 import { CommandSender } from '../client/command-sender.js';
-import { isTooNew } from '../client/connect/outcome.js';
+import { codeOf } from '../client/driver/driver.js';
 import type { Reply } from '../client/driver/driver.js';
 import { driverOf, type RedisClient } from '../client/driver/driver-of.js';
 import { KnownNodes } from '../client/driver/known-nodes.js';
@@ -35,7 +35,8 @@ export async function clearPrefix(client: RedisClient, prefix: string): Promise<
 export function checkKey(keyspace: Keyspace, fullKey: string | Buffer): Promise<boolean | null> {
   return keyspace.read(['TGCACHE', 'RELAY-CHECK', fullKey]).then(
     (reply) => Number(reply) === 1,
-    (error: unknown) => (isTooNew(error) ? null : Promise.reject(error)),
+    // Either the node doesn't know the command, or it reports that the level is too low.
+    (error: unknown) => (codeOf(error) === 'ERR' ? null : Promise.reject(error)),
   );
 }
 

@@ -87,19 +87,6 @@ export function isRejectedBeforeLookup(error: Error): boolean {
   return code === 'EXECABORT' || code === 'NOAUTH';
 }
 
-/**
- * Returns true if a command or option is too new for the nodes' release, or for the feature level
- * that their cluster has enabled.
- */
-export function isTooNew(error: unknown): boolean {
-  const texts = [
-    /^ERR (syntax error|[a-z ]+ need level|'[^']+' is for clusters whose nodes)/,
-    /^ERR wrong number of arguments for 'tgcache\|unchanged'/,
-  ];
-  if (isUnknownCommand(error)) return true;
-  return error instanceof Error && texts.some((text) => text.test(error.message));
-}
-
 /** Returns true if a node rejects the login. All other nodes would do the same. */
 export function refusesLogin(reason: unknown): boolean {
   if (reason instanceof AggregateError) return reason.errors.some(refusesLogin);

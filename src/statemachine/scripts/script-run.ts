@@ -24,7 +24,7 @@ interface Effects {
   hasWritten: boolean;
   /** True once a write has freed memory or moved an element, as when a worker takes a job. */
   hasRemoved: boolean;
-  /** How far the data exceeded its limits before the first write (keyspace/eviction/overshoot.ts). */
+  /** How far the data exceeded its limits before the first write (see `Overshoot`). */
   excessBefore: number;
   /** The messages that it has published, which are sent when it has ended. */
   readonly messages: ScriptMessage[];
