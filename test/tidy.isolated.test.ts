@@ -277,7 +277,15 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'node:zlib',
   ],
   // It runs the client library's relay, so it may use the library's internals.
-  'src/relay/': ['src/relay/', 'src/admin/', 'src/client/', 'pg', ...shared],
+  'src/relay/': [
+    'src/relay/',
+    'src/admin/',
+    'src/client/',
+    'pg',
+    'node:fs',
+    'node:path',
+    ...shared,
+  ],
   'src/node/': [
     'src/node/',
     'src/group/',

@@ -26,7 +26,8 @@ export const findingMeanings: Readonly<Record<Check, string>> = {
   'memory-limit': "The data or `maxmemory` is too large for a node's memory.",
   link: 'A link is paused, interrupted, refused or behind.',
   relay:
-    'Reads under a prefix miss, because its [relay](../develop/postgresql.md) has fallen behind.',
+    'A prefix loses hits, because its [relay](../develop/postgresql.md) has fallen behind, or ' +
+    'something is [misconfigured](../develop/postgresql.md#when-something-is-misconfigured).',
   certificate: 'A certificate expires soon.',
   backup: 'A node has missed a backup.',
   clock: "A node's clock differs from the other nodes' clocks.",
@@ -69,6 +70,8 @@ export const notices = {
     "A node's [disk](../operate/monitoring.md#disk) can't hold two snapshots of a full cache.",
   'missing-link':
     'A [former home](../scale/regions.md#move-the-home) has stale keys and no link back.',
+  'unwatched-prefix':
+    'A prefix that was [relayed](../develop/postgresql.md) before level 16 has no watch.',
   'unread-lists':
     'Protected lists that nobody is waiting for take half of `maxmemory`. They may be ' +
     '[late replies](../develop/queues.md#let-late-replies-be-evicted).',
