@@ -106,7 +106,7 @@ it('a move is refused if its destination would be evicted immediately', () => {
   expect(machine.run('RPOPLPUSH', 'jobs', 'jobs:active')).toContain('second');
 });
 
-it('a script keeps the keys that it has written until it ends, although nothing else can go', () => {
+it('a script keeps its own keys until it ends, even if no others can be evicted', () => {
   const machine = fullOfProtectedJobs();
   const script = `redis.call('RPUSH', 'scratch', redis.call('LPOP', 'jobs'))
     for i = 1, 100 do redis.call('HSET', 'jobs:counts', i, 1) end
