@@ -72,6 +72,7 @@ export function createClientServer(
     sharedSettings,
     report,
     membership,
+    isJustUpgraded: services.isJustUpgraded,
     clock,
     random,
     readDisk,

@@ -22,6 +22,8 @@ export const evictPrefixes = 'evict-prefixes';
  * may be empty or missing too.
  */
 export const evictableQueues = 'evictable-queues';
+/** The shared setting that says that the password came from the nodes' configuration. */
+export const configuredPasswordSetting = 'configured-password';
 /**
  * The settings that limit one command's memory and work. A cluster that was created before they
  * existed has neither, until the leader logs its own.

@@ -161,6 +161,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       broadcast,
       peerRpc,
       membership,
+      isJustUpgraded: directory.hasStartValues === true,
     });
   }
 

@@ -36,6 +36,7 @@ export interface NodeServices {
   readonly broadcast: Broadcast;
   readonly peerRpc: RpcEndpoint;
   readonly membership: Membership;
+  readonly isJustUpgraded: boolean;
 }
 
 /** The server for clients. */
@@ -92,7 +93,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'recordLeader'
     | 'close'
   > &
-    Partial<Pick<DataDirectory, 'diskShare'>>;
+    Partial<Pick<DataDirectory, 'diskShare' | 'hasStartValues'>>;
   readonly transport: Transport & {
     refreshHello(): void;
     /** Absent if the network is simulated. */

@@ -53,7 +53,7 @@ export class ConfiguredValues {
    * Records a node's values, and deletes the records of former members. If the voters have changed,
    * or one has its first record, the majority's values only become the baseline.
    */
-  record(node: string, values: Values, members: readonly string[]): SettingPairs {
+  record(node: string, values: Values, members: readonly string[], isFirst: boolean): SettingPairs {
     const { shared, cluster, records } = this;
     records.set(node, values);
     const names = [node, ...members].map((id) => recordPrefix + id);
@@ -61,7 +61,7 @@ export class ConfiguredValues {
     const pairs: SettingPairs = [
       ...former.map(([name]) => [name, ''] as const),
       [recordPrefix + node, JSON.stringify({ cluster, values })],
-      ...(this.hasSameVoters ? [] : this.accept(this.majority)),
+      ...(this.hasSameVoters && !isFirst ? [] : this.accept(this.majority)),
     ];
     return pairs.filter(([name, text]) => text !== (shared.clusterSetting(name) ?? ''));
   }
@@ -86,6 +86,20 @@ export class ConfiguredValues {
     const all = this.voters.map((id) => this.records.get(id));
     const isGone = ([name]: [string, string]) => all.every((each) => each && !(name in each));
     return Object.fromEntries(Object.entries(this.baseline?.values ?? {}).filter(isGone));
+  }
+
+  /** True once every voter has a record. */
+  get isComplete(): boolean {
+    return this.voters.every((id) => this.records.has(id));
+  }
+
+  /** Takes those of these settings out of the baseline that no voter is configured with. */
+  forgetRemoved(names: readonly string[]): SettingPairs {
+    const { baseline, removed } = this;
+    const gone = names.filter((name) => name in removed);
+    if (gone.length === 0) return [];
+    const values = Object.entries(baseline!.values).filter(([name]) => !gone.includes(name));
+    return [[baselineSetting, JSON.stringify({ ...baseline, values: Object.fromEntries(values) })]];
   }
 
   /** Makes these values part of the baseline. */

@@ -32,6 +32,8 @@ export interface EditedSettingsParts {
   readonly membership: Pick<Membership, 'list'>;
   readonly sharedSettings: SharedSettings;
   readonly settings: SettingsAccess;
+  /** True if 0.15.0 last ran on this data, and may have left this node's record outdated. */
+  readonly isJustUpgraded: boolean;
   readonly acl: Acl;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly faults: Pick<Faults, 'guarded'>;
@@ -72,6 +74,11 @@ export class EditedSettings {
       if (changed === null || [...changed].some(isRecord)) this.dueMs = Number.NEGATIVE_INFINITY;
       this.check();
     });
+  }
+
+  /** Returns what CONFIG SET logs as well, so that a removed line is an edit if it returns. */
+  forgetRemoved(names: readonly string[]): SettingPairs {
+    return this.read().forgetRemoved(names);
   }
 
   notices(): Notice[] {
@@ -116,7 +123,7 @@ export class EditedSettings {
   }
 
   private records(): SettingPairs {
-    const { nodeId, group, sharedSettings } = this.parts;
+    const { nodeId, group, sharedSettings, isJustUpgraded } = this.parts;
     const members = this.members().map(({ id }) => id);
     if (members.length === 0) return [];
     const oldVotes =
@@ -124,7 +131,7 @@ export class EditedSettings {
         ? []
         : oldVotePrefixes.flatMap((prefix) => sharedSettings.clusterSettings(prefix));
     return [
-      ...this.read().record(nodeId, this.own!.values, members),
+      ...this.read().record(nodeId, this.own!.values, members, isJustUpgraded && this.isUndecided),
       ...oldVotes.map(([name]) => [name, ''] as const),
     ];
   }
@@ -162,16 +169,17 @@ export class EditedSettings {
 
   /**
    * Keeps track of whether the password came from the configuration. If a restored one did, the
-   * backup's may be outdated, so this node's replaces it.
+   * backup's may be outdated, so the password of a majority of the new voters replaces it.
    */
   private passwordOrigin(): SettingPairs {
     const { acl } = this.parts;
-    const password = bytesOfSetting(this.password);
-    if (password !== '' && acl.configuredPassword.isRestored)
-      return acl.settingsForPassword(password);
-    const hash = this.own!.values[passwordSetting];
-    const isOfMajority = hash !== undefined && hash === this.read().majority[passwordSetting];
-    return acl.configuredPassword.update(isOfMajority ? password : null);
+    const configured = this.read();
+    const ofMajority = configured.majority[passwordSetting];
+    const isOwn = ofMajority !== undefined && ofMajority === this.own!.values[passwordSetting];
+    const password = isOwn ? bytesOfSetting(this.password) : null;
+    if (!acl.configuredPassword.isRestored) return acl.configuredPassword.update(password);
+    if (password !== null) return acl.settingsForPassword(password);
+    return ofMajority === undefined && configured.isComplete ? acl.configuredPassword.forget() : [];
   }
 
   private get password(): string {

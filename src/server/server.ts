@@ -69,6 +69,7 @@ export interface ServerOptions {
   readonly report: GroupReport;
   readonly membership: Membership;
   readonly settings: SettingsAccess;
+  readonly isJustUpgraded: boolean;
   readonly clock: Clock;
   readonly random: Random;
   /** Measures the space on the disk that holds the node's data. Null means that it is unknown. */

@@ -432,6 +432,11 @@ export class StateMachine {
     this.keyspace.skipVersions();
   }
 
+  /** Only call this while building a new cluster's first state. */
+  removeSetting(name: string): void {
+    this.settings.set(name, '');
+  }
+
   openSnapshot(): StateView {
     const parts = this.parts.openViews();
     let header: Uint8Array | null = this.encodeHeader(parts);

@@ -111,10 +111,14 @@ async function lock(
   }
 }
 
+const startValuesFile = 'start-values';
+
 export class DataDirectory {
   private durable: DurableIndex | null = null;
   private store: LogStore | null = null;
   private databases: Databases | null = null;
+  /** True if 0.15.0 was the last to run here. Its file has a password's digest, and is deleted. */
+  hasStartValues = false;
 
   private constructor(
     readonly dir: string,
@@ -150,6 +154,7 @@ export class DataDirectory {
     const diskShare = { id: await diskIdOf(dir), nodeCount: 1 };
     const directory = new DataDirectory(dir, options, isPrivate, identity, diskShare);
     directory.databases = created;
+    directory.hasStartValues = await exists(path.join(dir, startValuesFile));
     return directory;
   }
 
@@ -166,9 +171,8 @@ export class DataDirectory {
     this.databases = await lock(dir, this.options, (bytes) => progress?.addLoaded(bytes));
     // Another process may have voted, or replaced the contents, before the lock was taken.
     this.identityFile = this.databases.identity;
-    // 0.15.0 kept a digest of the password in this file.
     if (this.identity.incarnation === incarnation)
-      return rm(path.join(dir, 'start-values'), { force: true });
+      return rm(path.join(dir, startValuesFile), { force: true });
     await this.close();
     throw usedByAnother(dir);
   }

@@ -20,8 +20,9 @@ class Model {
   private baseline: Values = {};
   constructor(readonly inForce: Values) {}
 
-  configSet(name: string, value: string): void {
+  configSet(name: string, value: string, voters: readonly Values[]): void {
     this.inForce[name] = value;
+    if (voters.every((given) => !given[name])) delete this.baseline[name];
   }
 
   /** Call after each restart. With new voters or a new cluster, only the baseline moves. */
@@ -83,7 +84,7 @@ class Run {
   private async configSet(node: ScenarioNode): Promise<void> {
     const [name, value] = [this.pick(names), this.pick(['100', '200', '300'])];
     await node.command('CONFIG', 'SET', name, value);
-    this.model.configSet(name, value);
+    this.model.configSet(name, value, this.given);
   }
 
   private async edit(node: ScenarioNode): Promise<void> {

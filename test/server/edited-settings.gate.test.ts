@@ -156,6 +156,16 @@ describe('an edit', () => {
     expect(await valueAt(n1, 'maxkeys')).toBe('200');
   });
 
+  it('brings back a line that was removed and then reset', async () => {
+    const set = { 'keep-prefixes': 'session:', requirepass: 'pw' };
+    const node = await startNode();
+    await restart([node], set);
+    await restart([node], { 'keep-prefixes': undefined, requirepass: undefined });
+    await withPassword(node, 'pw', 'CONFIG', 'SET', 'requirepass', '', 'keep-prefixes', '');
+    await restart([node], set);
+    expect(await withPassword(node, 'pw', 'CONFIG', 'GET', 'keep-prefixes')).toContain('session:');
+  });
+
   it('applies a value that CONFIG SET has once tried, along with the rest', async () => {
     const node = await startNode({ 'maxmemory-policy': 'allkeys-tlru' });
     for (const policy of ['reloadable-tlru', 'allkeys-tlru'])
@@ -250,6 +260,16 @@ describe('nothing changes', () => {
     expect(noticesOf(n1, 'leftover-setting')).toEqual([]);
   });
 
+  it('for an edit that 0.15.0 has seen during a rollback', async () => {
+    const node = await startNode({ maxkeys: '100' });
+    await node.command('CONFIG', 'SET', 'maxkeys', '300');
+    node.disk.hasStartValues = true;
+    await restart([node], { maxkeys: '200' });
+    expect(await valueAt(node, 'maxkeys')).toBe('300');
+    await restart([node], { maxkeys: '100' });
+    expect(await valueAt(node, 'maxkeys')).toBe('100');
+  });
+
   it('in the log at an ordinary start', async () => {
     const { n1, n2 } = await start({ maxkeys: '100' });
     const { settingsVersion } = n1.machine;
@@ -335,6 +355,8 @@ describe('a restore', () => {
   it('keeps a configured password if the restoring node has none', async () => {
     const { node } = await restore(await backUpWith(edited), {});
     expect(await accepted(node, 'saved', 'first')).toEqual(['saved']);
+    // From then on, another password takes an ordinary edit.
+    expect(node.server.acl.configuredPassword.isRestored).toBe(false);
   });
 
   it.each([

@@ -4,6 +4,7 @@
  * acknowledged.
  */
 
+import { configuredPasswordSetting } from '../../group/shared-values.js';
 import { entryFailure } from '../../node/consensus/entry-failure.js';
 import { Loading } from '../../node/consensus/loading.js';
 import { inspect } from '../../node/snapshots/recovery.js';
@@ -93,6 +94,8 @@ export async function recoverIn(
   const { machine, term, members } = survivor;
   const { clusterId } = stores.directory.identity;
   await marks.begin({ by: 'recover', members }, machine.keyspace.usedBytes);
+  // Unlike a backup, a survivor's log is at least as recent as its files, so its password stays.
+  machine.removeSetting(configuredPasswordSetting);
   await writeNewCluster(stores, { machine, term, clusterId, peerAddress });
   await marks.end();
 }

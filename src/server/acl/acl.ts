@@ -122,6 +122,7 @@ export class Acl {
     this.configuredPassword = new ConfiguredPassword({
       sharedSettings,
       report: parts.report,
+      isSharedByShards: () => this.reachesOtherShards,
       sharedHash: () => {
         const isByRequirepass = sharedSettings.clusterSetting(passwordIsShared) === byRequirepass;
         return (isByRequirepass && this.defaultUser.passwords[0]) || null;

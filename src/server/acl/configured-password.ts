@@ -1,32 +1,35 @@
 /**
  * Records that the default user's shared password is the one in the nodes' configuration. A
  * restored cluster then prefers its own nodes' password, because the backup's may since have been
- * replaced, or have leaked. A password from CONFIG SET or ACL SETUSER has no such record.
+ * replaced, or have leaked. A password from CONFIG SET or ACL SETUSER has no such record,
+ * which holds the cluster's ID and the password's hash.
  */
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import { configuredPasswordSetting as setting } from '../../group/shared-values.js';
 import { hashPassword } from './passwords.js';
-
-/** The shared setting with the cluster's ID and the password's hash, as the user has it. */
-const setting = 'configured-password';
 
 export interface ConfiguredPasswordParts {
   readonly sharedSettings: Pick<SharedSettings, 'clusterSetting'>;
   readonly report: { readonly clusterId: string | null };
   /** Returns the hash that `requirepass` has set for all nodes, or null if it hasn't. */
   readonly sharedHash: () => string | null;
+  /** Shards that share users keep a restored password, because healthy ones may be using it. */
+  readonly isSharedByShards: () => boolean;
 }
 
 export class ConfiguredPassword {
   constructor(private readonly parts: ConfiguredPasswordParts) {}
 
   get isInForce(): boolean {
-    return this.cluster !== null;
+    const { cluster } = this;
+    return cluster !== null && cluster === this.parts.report.clusterId;
   }
 
   /** True if the password came from the configuration of the cluster that was backed up. */
   get isRestored(): boolean {
     const { cluster } = this;
-    return cluster !== null && cluster !== this.parts.report.clusterId;
+    const { report, isSharedByShards } = this.parts;
+    return cluster !== null && cluster !== report.clusterId && !isSharedByShards();
   }
 
   /** Returns the changes to log. `password` is the majority's, or null if this node lacks it. */

@@ -17,6 +17,7 @@ import {
 import type { Acl } from '../acl/acl.js';
 import { isUncertain } from '../acl/acl-changes.js';
 import type { Client } from '../clients/client.js';
+import type { EditedSettings } from '../edited-settings.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
@@ -34,6 +35,7 @@ export interface ConfigCommandParts {
   readonly settings: SettingsAccess;
   readonly live: LiveSettings;
   readonly acl: Acl;
+  readonly editedSettings: Pick<EditedSettings, 'forgetRemoved'>;
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
   readonly onNotice: (fields: object, text: string) => void;
@@ -242,12 +244,13 @@ async function share(
   const described = [...values].map(([name, value]) =>
     name === 'requirepass' ? name : `${name} from '${before(name)}' to '${value}'`,
   );
-  const outcome = await acl.change(client, args, () =>
-    [...values].flatMap(([name, normalized]) => {
+  const outcome = await acl.change(client, args, () => [
+    ...[...values].flatMap(([name, normalized]) => {
       const value = name === password?.name ? password.value : normalized;
       return conversionOf(name).toLog(parts, value);
     }),
-  );
+    ...parts.editedSettings.forgetRemoved([...values.keys()]),
+  ]);
   if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);
   else {
     const verb = outcome === null ? 'has changed' : 'may have changed';

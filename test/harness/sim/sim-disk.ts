@@ -43,6 +43,7 @@ export class SimDisk {
   /** When the node last knew a leader, in Unix ms. Null if it never has. */
   lastLeaderMs: number | null = null;
   trust: Trust = { copiedIndex: 0, copiedFrom: null, wrongIndex: 0 };
+  hasStartValues = false;
   snapshots = 0;
   /** The maximum delay of an operation in ms. */
   delayMs = 1;

@@ -433,7 +433,10 @@ export class SimNode {
         const { incarnation, clusterId } = disk;
         return { nodeId: id, clusterId, incarnation, term: 0, votedFor: null };
       },
-      openDatabases: async () => {},
+      hasStartValues: disk.hasStartValues,
+      openDatabases: async () => {
+        disk.hasStartValues = false;
+      },
       logStore: () => new SimLogStore(disk, life),
       snapshotStore: async () => new SimSnapshotStore(disk, life),
       undoStore: () => disk.memory.undo,
