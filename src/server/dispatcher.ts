@@ -226,6 +226,7 @@ export class Dispatcher {
     if (diversion.kind === 'wait') return 'wait';
     const { session } = client;
     const { kind, error } = diversion;
+    if (diversion.kind === 'refused' && diversion.isLasting === true) this.skipAttempt();
     if (spec.name === 'exec') {
       // A pending WATCH would otherwise be recorded after the end of the transaction.
       if (session.watchMissing && client.pending > 0) return 'drain';
@@ -468,8 +469,16 @@ export class Dispatcher {
       const cause = error.replace(/^ERR /, '');
       return this.replyError(client, `EXECABORT Transaction discarded because of: ${cause}`);
     }
-    if (session.queued !== null) session.dirty = true;
+    if (session.queued !== null) {
+      session.dirty = true;
+      session.isWorthRetrying ||= !isFinal(error);
+    }
     return this.replyError(client, error);
+  }
+
+  /** Lets an ordered session's later writes pass the current command, which won't be logged. */
+  skipAttempt(): void {
+    this.isSkipped = true;
   }
 
   /** Replies that a command has failed, for example because of its arguments. */

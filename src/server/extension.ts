@@ -62,7 +62,8 @@ export type Diversion =
   | { readonly kind: 'wait' }
   /** Another shard serves the keys. Inside MULTI, the command is queued despite the error. */
   | { readonly kind: 'moved'; readonly error: string }
-  | { readonly kind: 'refused'; readonly error: string };
+  /** A lasting refusal only affects these keys, so a client's later writes don't wait for it. */
+  | { readonly kind: 'refused'; readonly error: string; readonly isLasting?: true };
 
 /** Sends clients to the shards that have their keys. */
 export interface ShardRouter {

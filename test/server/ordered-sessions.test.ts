@@ -21,19 +21,19 @@ describe('an ordered session', () => {
   const pushed = async () => String(await node.command('LRANGE', 'list', 0, -1));
 
   it('refuses a write until the outstanding ones before it have their replies', async () => {
-    expect([await push('3:1'), await push('2:1')]).toEqual(['OUTOFORDER', 'OUTOFORDER']);
-    expect([await push('1'), await push('3:1')]).toEqual([1, 'OUTOFORDER']);
+    expect([await push('3:1'), await push('2:1')]).toEqual(['SESSIONGAP', 'SESSIONGAP']);
+    expect([await push('1'), await push('3:1')]).toEqual([1, 'SESSIONGAP']);
     expect([await push('2:1'), await push('3:1'), await push('2:1')]).toEqual([2, 3, 2]);
     expect(await pushed()).toBe('1,2,3');
   });
 
   it('never executes a number that the client has moved past', async () => {
-    expect([await push('2'), await push('1')]).toEqual([1, 'SKIPPED']);
-    expect([await push('6:3:3'), await push('3')]).toEqual(['OUTOFORDER', 2]);
+    expect([await push('2'), await push('1')]).toEqual([1, 'SESSIONPAST']);
+    expect([await push('6:3:3'), await push('3')]).toEqual(['SESSIONGAP', 2]);
     expect([await push('6:3:3'), await push('4:3'), await push('5')]).toEqual([
       3,
-      'SKIPPED',
-      'SKIPPED',
+      'SESSIONPAST',
+      'SESSIONPAST',
     ]);
     expect(await pushed()).toBe('2,3,6');
   });
@@ -44,8 +44,8 @@ describe('an ordered session', () => {
     await node.stop();
     await node.start();
     expect([await push('1'), await push('4:3'), await push('2')]).toEqual([
-      'SKIPPED',
-      'OUTOFORDER',
+      'SESSIONPAST',
+      'SESSIONGAP',
       1,
     ]);
   });
@@ -55,7 +55,7 @@ describe('an ordered session', () => {
     const once = (number: string, ...words: string[]) =>
       client.call('TGCACHE', 'ONCE', session, number, ...words);
     await expect(once('2:1', 'INCR')).rejects.toThrow(/^ERR wrong number/);
-    await expect(once('3:1', 'INCR', 'n')).rejects.toThrow(/^OUTOFORDER /);
+    await expect(once('3:1', 'INCR', 'n')).rejects.toThrow(/^SESSIONGAP /);
     expect(await once('1', 'INCR', 'n')).toBe(1);
     await expect(once('2:1', 'INCR')).rejects.toThrow(/^ERR wrong number/);
     expect(await once('3:1', 'INCR', 'n')).toBe(2);

@@ -44,8 +44,8 @@ export type Outcome =
 
 const outcomes: ReadonlyMap<string, Outcome> = new Map([
   ['TRYAGAIN', 'undone'],
-  ['OUTOFORDER', 'early'],
-  ['SKIPPED', 'skipped'],
+  ['SESSIONGAP', 'early'],
+  ['SESSIONPAST', 'skipped'],
   ['MOVED', 'elsewhere'],
   ['CLUSTERDOWN', 'elsewhere'],
   ['LOADING', 'elsewhere'],

@@ -95,7 +95,8 @@ export class Router implements ShardRouter {
   private hold(client: Client): Diversion | null {
     const { clock, clientScheduler } = this.parts;
     const sinceMs = Math.max(...this.handOvers.values());
-    if (clock.monotonicMs() - sinceMs > shardLimits.heldCommandMsMax) return refuse(heldTooLong);
+    if (clock.monotonicMs() - sinceMs > shardLimits.heldCommandMsMax)
+      return { kind: 'refused', error: heldTooLong, isLasting: true };
     clientScheduler.park(client);
     return wait;
   }

@@ -109,6 +109,8 @@ export class Session {
   queued: CommandQueue | null = null;
   /** True if a command could not be queued, so that EXEC aborts. */
   dirty = false;
+  /** True if such a command may be accepted later, so that its client resends the transaction. */
+  isWorthRetrying = false;
   /**
    * True if a queued command got MOVED, which makes EXEC abort. With TGCACHE ONCE, the EXEC is
    * logged anyway, because this shard may have the reply from an earlier attempt.
@@ -179,6 +181,7 @@ export class Session {
   endTransaction(): void {
     this.queued = null;
     this.dirty = false;
+    this.isWorthRetrying = false;
     this.isRedirected = false;
     this.queuedBytes = 0;
     this.execution = null;

@@ -163,6 +163,7 @@ function exec(
     // Wait for a pending WATCH, which would otherwise take effect after the abort has cleared the
     // watches.
     if (session.watchMissing && client.pending > 0) return 'drain';
+    if (!session.isWorthRetrying) parts.dispatcher.skipAttempt();
     const text = 'EXECABORT Transaction discarded because of previous errors.';
     return abort(parts, client, reply, text);
   }
@@ -174,6 +175,7 @@ function exec(
     }
     if (session.watchCount === 0 && !session.queued.someSpec(({ kind }) => kind !== 'local')) {
       parts.monitors.notify(client, execSpec, noArgs);
+      parts.dispatcher.skipAttempt();
       return runHere(parts, client, session.queued, reply);
     }
     session.execution = prepare(parts, client, session.queued);
@@ -181,7 +183,10 @@ function exec(
   const { execution } = session;
   execution.args.attempt = args.attempt;
   const refusal = changedRights(parts, client, execution, session.queued);
-  if (refusal !== null) return abort(parts, client, reply, refusal);
+  if (refusal !== null) {
+    parts.dispatcher.skipAttempt();
+    return abort(parts, client, reply, refusal);
+  }
   const reads = !session.queued.someSpec(({ kind }) => kind === 'write');
   const spec = reads ? execReadSpec : execSpec;
   if (!reads && session.watchCount > 0 && leadershipLost(parts, client, execution.args)) {

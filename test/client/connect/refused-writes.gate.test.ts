@@ -18,11 +18,13 @@ import {
 } from '../../harness/scenario/index.js';
 import { testRegion } from '../../harness/scenario/scenario.js';
 import {
+  beginMove,
   moveSlots,
   ownerOf,
   rangeOfKey,
   restart,
   startShards,
+  stateOf,
 } from '../../harness/scenario/shards.js';
 import { backupOf } from '../../harness/sim/backups.js';
 import { fillUp, freeUp } from '../../node/health/full-disks.js';
@@ -114,6 +116,8 @@ describe('after a command that never reaches the log', () => {
     'a numbered read': (client) => client.hGet('hash', 'field'),
     'a transaction that only reads': (client) => client.multi().get('other').exec(),
     'an aborted transaction': (client) => client.multi().lPush('list', 'a').exec(),
+    'an empty transaction': (client) => client.multi().exec(),
+    'a transaction that only publishes': (client) => client.multi().publish('c', 'm').exec(),
     'an argument that cannot be encoded': (client) => client.sendCommand(['SET', 'a', 1 as never]),
   };
 
@@ -123,7 +127,13 @@ describe('after a command that never reaches the log', () => {
     const client = await connectTo(node);
     await client.set('n', 0);
     const rounds = Array.from({ length: 20 }, () =>
-      Promise.all([outcomeOf(commands[name]!(client)), client.incr('n'), client.get('n')]),
+      Promise.all([
+        outcomeOf(commands[name]!(client)),
+        client.incr('n'),
+        client.get('n'),
+        // Unlike GET, this is numbered, and so isn't repeated.
+        client.getRange('n', 0, -1),
+      ]),
     );
     const results = (await Promise.all(rounds)).map(([, ...counts]) => counts.map(Number));
     return { results, errors: String(await node.command('INFO', 'errorstats')) };
@@ -131,12 +141,27 @@ describe('after a command that never reaches the log', () => {
 
   it.each(Object.keys(commands))('later writes and reads keep their order: %s', async (name) => {
     const { results } = await pipelineAfter(name);
-    expect(results).toEqual(results.map((_, nth) => [nth + 1, nth + 1]));
+    expect(results).toEqual(results.map((_, nth) => [nth + 1, nth + 1, nth + 1]));
   });
 
   it.each(Object.keys(commands).slice(0, 4))('later writes need no retry: %s', async (name) => {
-    expect((await pipelineAfter(name)).errors).not.toContain('OUTOFORDER');
+    expect((await pipelineAfter(name)).errors).not.toContain('SESSIONGAP');
   });
+});
+
+it("a slot whose migration is stuck doesn't hold up the writes to other slots", async () => {
+  const [home, other] = await startShards(2, { nodes: 1 });
+  const client = await connectTo(home.leader);
+  await client.set('k', 'old');
+  await beginMove(home, other, rangeOfKey('k'));
+  await until(() => stateOf(home).giving?.isGiven === true);
+  other.leader.crash();
+  await pass(35_000);
+  const beganMs = now();
+  const stuck = outcomeOf(client.set('k', 'new'));
+  expect(await Promise.all([client.set('x', '1'), client.del('y')])).toEqual(['OK', 0]);
+  expect(now() - beganMs).toBeLessThan(1000);
+  expect(await stuck).not.toBe('OK');
 });
 
 it('a redirected write fails if its slot has returned, and a later write has run', async () => {

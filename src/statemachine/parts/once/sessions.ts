@@ -70,9 +70,9 @@ const forgottenNumber =
   '-FORGOTTEN this number is too far behind the newest one: nothing was done now, but what ' +
   'became of earlier tries is not known any more\r\n';
 const outOfOrder =
-  '-OUTOFORDER an earlier write of this session has no reply yet; this one was not executed\r\n';
+  '-SESSIONGAP an earlier write of this session has no reply yet; this one was not executed\r\n';
 const skippedNumber =
-  '-SKIPPED the session has moved past this number, so the write will never be executed\r\n';
+  '-SESSIONPAST the session has moved past this number, so the write will never be executed\r\n';
 
 const flushedDatabase = -1;
 
