@@ -53,8 +53,10 @@ const someValues: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 const remedies: ReadonlyMap<string, string> = new Map([
-  ['hostaddr', 'write the address as the host'],
-  ['service', "write that service's host, user and database in the URL"],
+  ['hostaddr', 'write the address as the host, and unset PGHOSTADDR'],
+  ['service', "write that service's host, user and database in the URL, and unset PGSERVICE"],
+  ['sslcrl', 'remove it, and unset PGSSLCRL'],
+  ['require_auth', 'remove it, and unset PGREQUIREAUTH'],
   ['passfile', 'set PGPASSFILE instead'],
   ['sslpassword', 'give sslkey an unencrypted key'],
 ]);
@@ -102,7 +104,11 @@ function addDefaults(parameters: Parameters, env: NodeJS.ProcessEnv): void {
   const offer = (key: string, value: string | undefined) => {
     if (value && !parameters.has(key)) parameters.set(key, value);
   };
+  const namesAuthority =
+    parameters.has('sslrootcert') && parameters.get('sslrootcert') !== 'system';
   for (const [key, variable] of Object.entries(variables)) offer(key, env[variable]);
+  // With `prefer`, the driver would ignore the authority that the URL asks it to check.
+  if (namesAuthority) offer('sslmode', 'verify-ca');
   for (const [key, name] of Object.entries(env.HOME ? files : {})) {
     const file = path.join(env.HOME!, '.postgresql', name);
     if (existsSync(file)) offer(key, file);

@@ -66,12 +66,11 @@ it('a new address needs no clear, and no operator if it leads to the same server
   const { relay } = await startRelay(node);
   await relay.close();
   await (await startRelay(node, newDatabase({ address: 'bouncer:6432' }))).relay.close();
+  expect(deadlinesAt(node)[0]!.pairing!.addresses).toEqual(['db:5432', 'bouncer:6432']);
   expect(await pair(node, snapshot())).toBe(false);
-  expect(deadlinesAt(node)[0]!.pairing!.addresses).toEqual([
-    'db:5432',
-    'bouncer:6432',
-    'copy:5432',
-  ]);
+  // The server at the old addresses may still be running, with rows that nobody changes any more.
+  expect(deadlinesAt(node)[0]!.pairing!.addresses).toEqual(['copy:5432']);
+  await expect(startRelay(node)).rejects.toMatchObject({ exitCode: 3 });
   await expect(startRelay(node, staging())).rejects.toMatchObject({ exitCode: 3 });
   await startRelay(node, snapshot());
   expect(await isCaching(node)).toBe(true);
@@ -121,6 +120,32 @@ it.each([
   await pass(15_000);
   expect([await isCaching(cluster.leader), refusals.length === 0]).toEqual([recovers, recovers]);
   expect(await cluster.leader.command('GET', 'p:old')).toBe(recovers ? null : 'ada');
+});
+
+it('the refusal of a prefix without a deadline stays reported until it is dismissed', async () => {
+  const node = await startNode();
+  await node.command('HSET', 'p:cart', 'item', 1);
+  await expect(startRelay(node)).rejects.toMatchObject({ exitCode: 3 });
+  await pass(120_000);
+  expect(causesAt(node)).toEqual([expect.stringContaining('was refused')]);
+  await node.command('TGCACHE', 'RELAY-RETIRE', 'p:', 'BEGIN');
+  expect([causesAt(node), await node.command('EXISTS', 'p:cart')]).toEqual([[], 1]);
+});
+
+it('a write that the prefix refuses rolls back its script or transaction', async () => {
+  const node = await startNode();
+  await startRelay(node);
+  const script = "redis.call('INCR', 'other') redis.pcall('SET', 'p:k', 'v')";
+  await expect(node.command('EVAL', script, 0)).rejects.toThrow('is a relayed prefix');
+  const client = await node.connect();
+  for (const refused of [
+    ['INCR', 'p:n'],
+    ['RENAME', 'other', 'p:k'],
+  ]) {
+    const replies = await client.pipeline([['MULTI'], ['INCR', 'other'], refused, ['EXEC']]);
+    expect(String(replies.at(-1))).toMatch(/EXECABORT .* is a relayed prefix/);
+  }
+  expect(await node.command('EXISTS', 'other')).toBe(0);
 });
 
 it('a pairing without a proof hides its values while the relay is trying', {

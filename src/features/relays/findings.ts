@@ -15,10 +15,14 @@ type Place = Pick<RelayDeadline, 'database' | 'prefix'>;
 
 /** How long a mistake stays reported. This is longer than a typical metrics scrape interval. */
 const mistakeMs = 60_000;
+/** The same for a refused relay whose prefix has no deadline, and so may be serving stale rows. */
+const unpairedMs = 24 * 3_600_000;
 
 const watchRemedy =
   'Check --prefix, and call tgcache.watch for each cached table. If your application calls ' +
   'tgcache_invalidate itself, start the relays with --manual-invalidation.';
+
+const dismissal = ' If no relay belongs here, tgcache-node relay retire dismisses this finding.';
 
 export const nameOf = ({ prefix }: Place) => encodePrefix(Buffer.from(prefix, 'latin1'));
 const placeOf = (place: Place) => `'${nameOf(place)}' in database ${place.database}`;
@@ -92,12 +96,13 @@ function explainMistake(
   // A refused relay has exited, so it can't repeat the reason why its prefix has none.
   const isLastRelay =
     mistake.kind === 'refused-relay' && own !== undefined && own.reportedMs <= atMs;
-  if (nowMs - atMs >= mistakeMs && !isLastRelay) return null;
+  const isUnpaired = mistake.kind === 'refused-relay' && own === undefined;
+  if (nowMs - atMs >= (isUnpaired ? unpairedMs : mistakeMs) && !isLastRelay) return null;
   switch (mistake.kind) {
     case 'refused-relay':
       return found(
         `A relay for ${placeOf(mistake)} was refused: ${printable(mistake.cause)}.`,
-        printable(mistake.remedy),
+        printable(mistake.remedy) + (isUnpaired ? dismissal : ''),
       );
     case 'unguarded-write':
       return found(

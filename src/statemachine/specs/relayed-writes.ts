@@ -89,9 +89,9 @@ export function relayedRefusal(
   );
   if (target === undefined || (!isDependent && spec.storing?.(args) === 'plain')) return null;
   note(context, spec, target.deadline);
-  return (
+  return context.keyspace.budget.noteLimit(
     `ERR '${encodePrefix(latin1Bytes(target.deadline.prefix))}' is a relayed prefix, which only ` +
-    'takes guarded fills: give locks, counters and other values a different prefix'
+      'takes guarded fills: give locks, counters and other values a different prefix',
   );
 }
 

@@ -11,6 +11,7 @@ import { CHARGE_OVERHEAD_BYTES } from '../../keyspace/state/keyspace-state.js';
 
 import { fitsBesideProtected } from '../../specs/apply-write.js';
 import { type ApplyContext, fullName, type KeyspaceSpec } from '../../specs/command-spec.js';
+import { hasRelayedPrefixes } from '../../specs/relayed-writes.js';
 import { admitsTogether, mayAdd, recordsOf } from '../../specs/within-capacity.js';
 import { nameNeedsSpace } from '../keys.js';
 import { type CommandOf, isLiteral, readQueued } from '../transaction.js';
@@ -123,6 +124,8 @@ export class BoundedTail {
   fits(context: ApplyContext): boolean {
     const { bytes } = this;
     if (!admitsTogether(context, this.count, bytes, this.adds)) return false;
+    // A relay may refuse to take a string that the transaction has only just created.
+    if (this.moves && hasRelayedPrefixes(context)) return false;
     const { maxmemory, usedBytes, overshoot } = context.keyspace;
     if (this.movesElements && context.level >= Level.movesWhenFull) {
       if (!overshoot.hasRoomFor(bytes + this.count * CHARGE_OVERHEAD_BYTES, this.count))

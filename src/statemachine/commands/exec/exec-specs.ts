@@ -89,15 +89,15 @@ function refusalOfParts(
   return refusal;
 }
 
-/** Returns an error text if the transaction watches keys, and has a write that a relay forbids. */
+/** Returns an error text if the transaction has a write that a relay forbids. */
 function refusalOfRelays(context: ApplyContext, args: Args, commandOf: CommandOf): string | null {
-  const hasWatches = args.length(1) > 0;
-  if (!hasWatches || !hasRelayedPrefixes(context)) return null;
+  if (!hasRelayedPrefixes(context)) return null;
+  const isDependent = args.length(1) > 0;
   let refusal: string | null = null;
   forEachQueued(args, (opcode, queued, database) => {
     const spec = commandOf(opcode);
     if (spec.kind === 'write' && spec.check(queued, context.level) === null)
-      refusal ??= relayedRefusal(context, spec, queued, { database, isDependent: true });
+      refusal ??= relayedRefusal(context, spec, queued, { database, isDependent });
   });
   return refusal;
 }

@@ -83,7 +83,7 @@ export function pairTentatively(
   return { ...unproven({ ...place, pairing }), reportedMs: nowMs };
 }
 
-/** Applies an operator's choice. Unless that only adds an address, the values are hidden. */
+/** Applies an operator's choice. Unless that only changes the addresses, the values are hidden. */
 export function pairByChoice(
   old: RelayDeadline | undefined,
   place: Pick<RelayDeadline, 'database' | 'prefix'>,
@@ -91,8 +91,11 @@ export function pairByChoice(
 ): { readonly deadline: RelayDeadline; readonly isNew: boolean } {
   if (old?.pairing?.id !== relay.id || old.pairing.rival !== null || isTentative(old))
     return { deadline: unproven({ ...place, pairing: newPairing(relay) }), isNew: true };
+  // The database has moved to another server, so the one at the old addresses must not vouch.
+  const hasMoved = old.pairing.server !== relay.server;
+  const known = hasMoved ? { ...old.pairing, addresses: [] } : old.pairing;
   // The command doesn't know how the relays were started, so it leaves `watches` to them.
-  const pairing = { ...updated(old.pairing, relay), watches: old.pairing.watches, newUntilMs: 0 };
+  const pairing = { ...updated(known, relay), watches: old.pairing.watches, newUntilMs: 0 };
   return { deadline: { ...old, pairing }, isNew: false };
 }
 

@@ -194,6 +194,7 @@ function holdsProof(context: ApplyContext, args: Args): boolean {
  */
 function retire({ keyspace, database, nowMs }: ApplyContext, args: Args, reply: ReplySink): void {
   const old = keyspace.relayed.find(database, args.text(2));
+  keyspace.relayed.mistakes.forget({ kind: 'refused-relay', database, prefix: args.text(2) });
   if (old === undefined) return reply.integer(0);
   if (hasRelay(old, nowMs)) return reply.error(`${relayErrors.stillRunning} for this prefix`);
   if (args.is(3, 'BEGIN')) putDeadline(keyspace, unproven(old));
