@@ -93,9 +93,11 @@ export class EditedSettings {
   private async step(): Promise<void> {
     const { sharedSettings, group, clock } = this.parts;
     if (this.isBusy || clock.monotonicMs() < this.dueMs) return;
-    const isCurrent = sharedSettings.settingsKnown === 'current' && group.leader() !== null;
-    if (!isCurrent || !isFormed(sharedSettings)) return;
+    const { settingsKnown } = sharedSettings;
+    if (settingsKnown === 'loading' || group.leader() === null || !isFormed(sharedSettings)) return;
     this.own ??= { values: this.ownValues(), sinceMs: clock.monotonicMs() };
+    // A change catches up first, but only the current settings can show that none is needed.
+    if (settingsKnown !== 'current' && this.records().length === 0) return;
     this.isBusy = true;
     this.dueMs = clock.monotonicMs() + intervalMs;
     try {

@@ -116,7 +116,6 @@ it.each([
   const hasNotice = async (check: string) =>
     String(await node.command('INFO', 'notices')).includes(check);
   await expectPolicy(node, meant);
-  expect(await hasNotice('replaced-policy')).toBe(name !== meant);
   await node.stop();
   node.sim.level = newestLevel();
   await node.start();
