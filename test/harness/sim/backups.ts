@@ -32,7 +32,7 @@ export async function restoreOn(
       snapshots: new MemorySnapshotStore(disk.memory),
     },
     { machine, term: 1, clusterId: null, peerAddress },
-    Buffer.from(`${now} ${peerAddress}`).toString('hex'),
+    Buffer.from(`${Math.round(now)} ${peerAddress}`).toString('hex'),
     backup.nowMs + now,
   );
   disk.logBegin = machine.appliedIndex;
