@@ -41,18 +41,18 @@ async function countsOf(words: string[], set = {}) {
 
 it('a SET', async () => {
   expect(await countsOf(['SET', 'k', 'v'])).toMatchInlineSnapshot(
-    `"2.5 messages, 2.2 writes, 0.3 timers, 14.0 stages, 0.0 immediates"`,
+    `"2.5 messages, 2.2 writes, 0.3 timers, 13.7 stages, 0.0 immediates"`,
   );
 });
 
 it('a GET', async () => {
   expect(await countsOf(['GET', 'k'])).toMatchInlineSnapshot(
-    `"2.6 messages, 0.0 writes, 0.3 timers, 11.0 stages, 0.0 immediates"`,
+    `"2.6 messages, 0.0 writes, 0.3 timers, 10.4 stages, 0.0 immediates"`,
   );
 });
 
 it('a GET under a lease', async () => {
   expect(await countsOf(['GET', 'k'], { 'read-consistency': 'lease' })).toMatchInlineSnapshot(
-    `"0.1 messages, 0.0 writes, 0.2 timers, 4.3 stages, 0.0 immediates"`,
+    `"0.1 messages, 0.0 writes, 0.2 timers, 3.8 stages, 0.0 immediates"`,
   );
 });

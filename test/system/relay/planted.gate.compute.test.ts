@@ -21,7 +21,7 @@ const bugs: readonly Bug[] = [
   [
     1,
     'a deadline counts from the end of a pass',
-    5,
+    6,
     replace(DeadlineKeeper, 'proofAgeMs', sinceItsEnd),
   ],
   [1, 'reads ignore the deadline', 1, replace(RelayDeadlines, 'hides', returning(false))],

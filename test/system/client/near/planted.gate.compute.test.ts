@@ -33,7 +33,7 @@ const bugs: readonly Bug[] = [
   [
     1,
     'the deletion of an absent key does not count',
-    20,
+    24,
     replace(Keyspace, 'invalidate', doNothing),
   ],
   [
@@ -46,8 +46,8 @@ const bugs: readonly Bug[] = [
       withArgument(1, () => false),
     ),
   ],
-  [1, 'a fence does nothing', 199, replace(RemovalHistory, 'fence', doNothing)],
-  [1, 'each load is confirmed', 87, replace(GuardedFill, 'confirm', () => async () => true)],
+  [1, 'a fence does nothing', 216, replace(RemovalHistory, 'fence', doNothing)],
+  [1, 'each load is confirmed', 136, replace(GuardedFill, 'confirm', () => async () => true)],
   [
     2,
     'signals are ignored',
@@ -62,7 +62,7 @@ const bugs: readonly Bug[] = [
   [
     3,
     'a new TTL invalidates a tag',
-    3,
+    4,
     replace(
       NearStore,
       'takeLibraryChange',
@@ -79,18 +79,18 @@ const bugs: readonly Bug[] = [
     49,
     replace(PendingInvalidations, 'add', () => () => true),
   ],
-  [2, 'batches wait for each other', 40, replace(LoaderNode, 'canWaitFor', () => () => true)],
+  [2, 'batches wait for each other', 48, replace(LoaderNode, 'canWaitFor', () => () => true)],
   [
     2,
     'tagged writes take a round trip each',
-    83,
+    84,
     replace(
       WriteOrder,
       'run',
       withArgument(0, (write) => ({ ...write, overwrites: false })),
     ),
   ],
-  [3, 'tags and leases are evicted first', 29, replace(EvictionShield, 'evicted', doNothing)],
+  [3, 'tags and leases are evicted first', 31, replace(EvictionShield, 'evicted', doNothing)],
   [4, 'leases are not released', 1, replace(Lease, 'release', doNothing)],
   [
     4,
