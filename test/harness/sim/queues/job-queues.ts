@@ -78,6 +78,8 @@ export class JobQueues {
   private readonly waits: Waits;
   /** The nodes that will work in the end. */
   private healed: readonly SimNode[];
+  /** A node that stays broken can still lead a majority, and the others then redirect to it. */
+  private readonly redirects = new Map<QueueClient, SimNode>();
   /** The waits of workers without numbers that have no reply yet. */
   private readonly open = new Set<Wait>();
   /** The jobs of streams that XREAD has not returned yet, with the time of the reply to XADD. */
@@ -218,7 +220,7 @@ export class JobQueues {
       told: null,
       isAbandoned: false,
       killedMs: null,
-      connection: client.connect(isNumbered ? this.nodes : this.healed),
+      connection: client.connect(isNumbered ? this.nodes : this.nodesFor(client)),
     };
     all.push(wait);
     return wait;
@@ -236,18 +238,34 @@ export class JobQueues {
   /** The other workers may wait for ever for queues that are empty, or at nodes that hang. */
   private async sweep(client: QueueClient, random: Random): Promise<void> {
     while (this.isPushing) await client.sleep(checkEveryMs);
-    while (!this.isOver) await this.waitOnce(client, random, 1, 5000);
+    while (!this.isOver) {
+      const error = await this.waitOnce(client, random, 1, 5000);
+      const named = /^MOVED \d+ (\w+):/.exec(error ?? '')?.[1];
+      const leader = this.nodes.find((node) => node.id === named && !this.healed.includes(node));
+      if (leader === undefined) this.redirects.delete(client);
+      else this.redirects.set(client, leader);
+    }
   }
 
+  private nodesFor(client: QueueClient): readonly SimNode[] {
+    const leader = this.redirects.get(client);
+    return leader === undefined ? this.healed : [leader];
+  }
+
+  /** Returns the text of the error, if the worker gets one. */
   private async waitOnce(client: QueueClient, random: Random, ms: number, patienceMs: number) {
     const wait = this.newWait(client, random, ms);
     this.open.add(wait);
-    const reply = await client.ask(this.healed, [wait.take.words], patienceMs);
+    const reply = await client.ask(this.nodesFor(client), [wait.take.words], patienceMs);
     this.open.delete(wait);
-    if (!isError(reply)) return this.answered(client, random, wait, reply);
+    if (!isError(reply)) {
+      this.answered(client, random, wait, reply);
+      return null;
+    }
     wait.isAbandoned = hasGivenUp(reply);
     if (this.isRefusal(reply.text)) wait.told = new Map();
     await client.recover();
+    return reply.text;
   }
 
   private async workOnce(client: QueueClient, random: Random): Promise<void> {
