@@ -1,7 +1,6 @@
 /** The operations on a prefix's keys that all relay commands share. */
 import { CommandSender } from '../client/command-sender.js';
-import { codeOf } from '../client/driver/driver.js';
-import type { Reply } from '../client/driver/driver.js';
+import { codeOf, type Reply } from '../client/driver/driver.js';
 import { driverOf, type RedisClient } from '../client/driver/driver-of.js';
 import { KnownNodes } from '../client/driver/known-nodes.js';
 import { Keyspace } from '../client/keyspace.js';
