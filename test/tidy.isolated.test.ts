@@ -144,6 +144,10 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     // The ids that members have in CLUSTER NODES.
     'src/group/nodes',
     'src/storage/backup-format',
+    // What `setup` needs to know about a data directory.
+    'src/storage/files',
+    'src/storage/founding-files',
+    'src/storage/identity-file',
     // How much data fits into the memory limit that `setup` chooses.
     'src/node/memory/plan',
     'src/statemachine/api/slots',

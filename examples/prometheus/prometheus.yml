@@ -10,6 +10,10 @@ scrape_configs:
   - job_name: tgcache
     static_configs:
       - targets: ["10.0.0.1:8001", "10.0.0.2:8001", "10.0.0.3:8001"]
+    # Remove these three lines if the nodes don't use TLS.
+    scheme: https
+    tls_config:
+      ca_file: tgcache-ca.crt
     basic_auth:
       username: monitoring
       password_file: monitoring-password

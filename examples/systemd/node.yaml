@@ -1,4 +1,4 @@
-# The settings of this machine's node. After a change, run: systemctl restart tgcache
+# The settings of this machine's node. After a change, run: tgcache-node restart
 id: n1
 client-listen: 10.0.0.1:7001
 peer-listen: 10.0.0.1:17001

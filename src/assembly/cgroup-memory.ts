@@ -29,18 +29,21 @@ function directoriesTo(mount: string, group: string): string[] {
   return [mount, ...names.map((_, at) => [mount, ...names.slice(0, at + 1)].join('/'))];
 }
 
-/** Returns the lowest limit of the process's cgroup and its parents, or null if none is shown. */
-export function cgroupLimit(read: Read = readIfShown): number | null {
+/**
+ * Returns the lowest limit of a cgroup and its parents, or null if none is shown. The default is
+ * this process's cgroup.
+ */
+export function cgroupLimit(read: Read = readIfShown, group?: string): number | null {
   const groups = read('/proc/self/cgroup') ?? '';
   const ofVersion1 = /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m.exec(groups)?.[1];
   const ofVersion2 = /^0::(.*)$/m.exec(groups)?.[1] ?? '';
   const texts =
     ofVersion1 === undefined
-      ? directoriesTo(root, ofVersion2).flatMap((directory) => [
+      ? directoriesTo(root, group ?? ofVersion2).flatMap((directory) => [
           read(`${directory}/memory.max`),
           read(`${directory}/memory.high`),
         ])
-      : directoriesTo(`${root}/memory`, ofVersion1).flatMap((directory) => [
+      : directoriesTo(`${root}/memory`, group ?? ofVersion1).flatMap((directory) => [
           read(`${directory}/memory.limit_in_bytes`),
           /^hierarchical_memory_limit (\d+)$/m.exec(read(`${directory}/memory.stat`) ?? '')?.[1],
         ]);

@@ -20,3 +20,8 @@ export function detectMemory(): DetectedMemory {
     heapBytes: oldSpaceBytes(),
   };
 }
+
+/** Returns the memory that a systemd service can use, whatever this process's own limit is. */
+export function memoryForServices(): number {
+  return Math.min(cgroupLimit(undefined, '/system.slice') ?? totalmem(), totalmem());
+}

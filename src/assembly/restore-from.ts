@@ -7,10 +7,16 @@ import { createReadStream, existsSync } from 'node:fs';
 import path from 'node:path';
 import { CommandError } from '../admin/command-error.js';
 import { type ReadBackup, readBackup } from '../admin/restore/restore.js';
+import type { CheckedBackup } from '../admin/setup/machine.js';
 import { backupAt, isDirectory, partFor } from '../admin/shard-backup/backup-directory.js';
 import { checkEntry } from '../admin/shard-backup/manifest.js';
 import { TgError } from '../errors.js';
+import { configuredPasswordSetting } from '../group/shared-values.js';
+import { passwordIsShared } from '../server/acl/acl.js';
+import { hashPassword } from '../server/acl/passwords.js';
+import { passwordHashesIn, settingOf } from '../server/acl/user-settings.js';
 import type { Settings } from '../settings/settings.js';
+import { bytesOfSetting } from '../settings/settings-access.js';
 import { readSealedFile, writeSealedFile } from '../storage/sealed-file.js';
 
 type OnProgress = Parameters<typeof readBackup>[2];
@@ -23,16 +29,38 @@ export async function loadBackup(
   onProgress?: OnProgress,
 ): Promise<ReadBackup & { readonly markUsed: () => Promise<void> }> {
   try {
-    return await read(
-      backupAt(settings.get('restore-from')),
-      settings.get('shard-name'),
-      onProgress,
-    );
+    const from = backupAt(settings.get('restore-from'));
+    const backup = await read(from, settings.get('shard-name'), onProgress);
+    // The other nodes may have an older password, which must not replace the confirmed one.
+    if (acceptsPassword(backup.machine, settings.get('requirepass'))) {
+      backup.machine.removeSetting(configuredPasswordSetting);
+    }
+    return backup;
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     const advice = 'Nothing was restored. Fix this and restart the node';
     throw new TgError('BAD_CONFIG', `restore-from: ${reason}. ${advice}`, { cause });
   }
+}
+
+/** Reads a whole backup for `setup`. */
+export async function checkBackup(from: string, shardName: string): Promise<CheckedBackup> {
+  const { file, head, machine } = await read(backupAt(from), shardName, undefined);
+  return {
+    file,
+    takenAtMs: head.takenAtMs,
+    keyCount: machine.keyspace.size,
+    acceptsPassword: (password) => acceptsPassword(machine, password),
+    takesConfiguredPassword:
+      machine.clusterSetting(configuredPasswordSetting) !== null && machine.shards.state === null,
+  };
+}
+
+/** Returns false if the default user has other passwords in this state. */
+function acceptsPassword(machine: ReadBackup['machine'], password: string): boolean {
+  if (machine.clusterSetting(passwordIsShared) === null) return true;
+  const hashes = passwordHashesIn(machine.clusterSetting(settingOf('default')) ?? '');
+  return hashes.length === 0 || hashes.includes(hashPassword(bytesOfSetting(password)));
 }
 
 async function read(from: string, shardName: string, onProgress: OnProgress) {
@@ -62,5 +90,6 @@ async function read(from: string, shardName: string, onProgress: OnProgress) {
         `point it at a newer backup, or delete ${marker} to restore this one again`,
     );
   }
-  return { ...backup, markUsed: () => writeSealedFile(marker, [backup.digest], { sync: true }) };
+  const markUsed = () => writeSealedFile(marker, [backup.digest], { sync: true });
+  return { ...backup, file, markUsed };
 }

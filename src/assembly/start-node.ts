@@ -5,6 +5,8 @@ import type { NodeHooks } from '../node/node-ports.js';
 import { wantedLayout } from '../node/wanted-layout.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { DataDirectory } from '../storage/data-directory.js';
+import { exists } from '../storage/files.js';
+import { foundingBackupFile } from '../storage/founding-files.js';
 import type { AssembledServer } from './client-server.js';
 import { realAdapters } from './node-adapters.js';
 import { checkStack } from './stack.js';
@@ -18,6 +20,10 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
   const layout = wantedLayout(settings);
   const directory = await DataDirectory.identify(dataDir, { nodeId: id, durability, layout });
   settings.adopt('storage', directory.layout);
+  const backup = foundingBackupFile(dataDir);
+  if (directory.identity.clusterId === null && (await exists(backup))) {
+    settings.adopt('restore-from', backup);
+  }
   if (!directory.isPrivate) {
     const text =
       'other users on this machine can read the data directory: change its owner to the ' +

@@ -6,6 +6,7 @@
 import 'reflect-metadata';
 import {
   createPrivateKey,
+  createPublicKey,
   KeyObject,
   randomBytes,
   type webcrypto,
@@ -49,7 +50,7 @@ const isCritical = true;
 const loopbackHosts = ['localhost', '127.0.0.1', '::1'];
 
 /** Creates a new CA. Its name is unique, so that the old and the new one can be distinguished. */
-export async function createAuthority(now: Date): Promise<Credentials> {
+export async function createAuthority(now: Date, days = authorityDays): Promise<Credentials> {
   const isAuthority = true;
   const intermediatesMax = 0;
   const keys = await newKeys();
@@ -58,7 +59,7 @@ export async function createAuthority(now: Date): Promise<Credentials> {
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     name: [{ O: ['tgcache'] }, { CN: [name] }],
     notBefore: new Date(now.getTime() - clockDifferenceMs),
-    notAfter: new Date(now.getTime() + authorityDays * dayMs),
+    notAfter: new Date(now.getTime() + days * dayMs),
     signingAlgorithm: algorithm,
     keys,
     extensions: [
@@ -67,17 +68,23 @@ export async function createAuthority(now: Date): Promise<Credentials> {
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
-  return toCredentials(certificate, keys);
+  return { certificate: pemOf(certificate), privateKey: privateKeyOf(keys) };
 }
 
-/** Issues a certificate. It never outlives the certificate of the CA. */
+/**
+ * Issues a certificate, which never outlives the CA's. Unless `ownKey` is given, it has a new key.
+ */
 export async function issueCertificate(
   authority: Credentials,
   subject: Subject,
   now: Date,
   days: number,
+  ownKey?: string,
 ): Promise<Credentials> {
-  const keys = await newKeys();
+  const privateKey = ownKey ?? privateKeyOf(await newKeys());
+  const publicKey = new x509.PublicKey(
+    createPublicKey(privateKey).export({ type: 'spki', format: 'der' }),
+  );
   const issuer = new x509.X509Certificate(authority.certificate);
   const until = Math.min(now.getTime() + days * dayMs, issuer.notAfter.getTime());
   const certificate = await x509.X509CertificateGenerator.create({
@@ -86,18 +93,18 @@ export async function issueCertificate(
     notBefore: new Date(now.getTime() - clockDifferenceMs),
     notAfter: new Date(until),
     signingAlgorithm: algorithm,
-    publicKey: keys.publicKey,
+    publicKey,
     signingKey: await signingKeyOf(authority.privateKey),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, isCritical),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, isCritical),
       new x509.ExtendedKeyUsageExtension(usesOf(subject)),
-      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
       await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
       ...alternativeNames(subject),
     ],
   });
-  return toCredentials(certificate, keys);
+  return { certificate: pemOf(certificate), privateKey };
 }
 
 /** Returns what a certificate of this module was issued for, and when it is valid. */
@@ -141,12 +148,12 @@ function signingKeyOf(privateKey: string): Promise<webcrypto.CryptoKey> {
   return crypto.subtle.importKey('pkcs8', bytes, algorithm, false, ['sign']);
 }
 
-function toCredentials(
-  certificate: x509.X509Certificate,
-  keys: webcrypto.CryptoKeyPair,
-): Credentials {
-  const privateKey = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
-  return { certificate: `${certificate.toString('pem')}\n`, privateKey: String(privateKey) };
+function pemOf(certificate: x509.X509Certificate): string {
+  return `${certificate.toString('pem')}\n`;
+}
+
+function privateKeyOf({ privateKey }: webcrypto.CryptoKeyPair): string {
+  return String(KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' }));
 }
 
 /**

@@ -13,6 +13,7 @@ import type { Note } from '../settings/settings.js';
 import { nodeLimits } from './limits.js';
 import { memberOf } from './members/configuration-changes.js';
 import {
+  awaitingFounderNote,
   clusterIdOf,
   expectingNote,
   Formation,
@@ -29,7 +30,7 @@ import { type OnSizes, type Recovered, recover } from './snapshots/recovery.js';
 
 export interface LogOpenerOptions extends RestorerOptions {
   readonly config: NodeConfig;
-  readonly directory: Pick<NodeAdapters['directory'], 'identity' | 'setClusterId'>;
+  readonly directory: Pick<NodeAdapters['directory'], 'identity' | 'setClusterId' | 'hasPermit'>;
   readonly logStore: LogStore;
   /** Called once, with the log of the cluster that this node has formed or joined. */
   readonly onFormed: (recovered: Recovered) => void;
@@ -59,7 +60,8 @@ export class LogOpener {
   constructor(private readonly options: LogOpenerOptions) {
     const { config, directory } = options;
     const { incarnation } = directory.identity;
-    const self = { id: config.id, incarnation, restores: hasRestoreFrom(config) };
+    const lacksPermit = config.isFromSetup && directory.hasPermit !== true;
+    const self = { id: config.id, incarnation, restores: hasRestoreFrom(config), lacksPermit };
     this.formation = new Formation(self, config.initialCluster);
     this.restorer = new Restorer(options);
   }
@@ -177,6 +179,8 @@ export class LogOpener {
     switch (verdict.kind) {
       case 'wait':
         return this.logOnce(waitingNote(config, verdict.missing));
+      case 'await-founder':
+        return this.logOnce(awaitingFounderNote);
       case 'expect':
         return this.logOnce(expectingNote(verdict.peer, verdict.isFirstMember));
       case 'restore':

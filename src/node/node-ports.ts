@@ -93,7 +93,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'recordLeader'
     | 'close'
   > &
-    Partial<Pick<DataDirectory, 'diskShare' | 'hasStartValues'>>;
+    Partial<Pick<DataDirectory, 'diskShare' | 'hasStartValues' | 'hasPermit'>>;
   readonly transport: Transport & {
     refreshHello(): void;
     /** Absent if the network is simulated. */

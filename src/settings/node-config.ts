@@ -55,6 +55,8 @@ export interface NodeConfig {
   readonly isSpare: boolean;
   /** Whether the node joins as a learner, which gets no vote until an operator promotes it. */
   readonly isLearner: boolean;
+  /** Whether the node needs a permit from `setup` to found a cluster. */
+  readonly isFromSetup: boolean;
   readonly zone: string | null;
   /** "LAT,LON" in degrees. */
   readonly location: string | null;
@@ -142,6 +144,13 @@ export const nodeOptions = [
     mayBeEmpty: true,
   },
   {
+    name: 'from-setup',
+    value: 'yes|no',
+    doc: 'written by setup: an empty node only founds a cluster when setup permits it, and only joins one with the same protection',
+    isFlag: true,
+    mayBeEmpty: true,
+  },
+  {
     name: 'zone',
     value: 'NAME',
     doc: "the node's rack, zone or region",
@@ -191,6 +200,7 @@ export function nodeConfig(given: readonly Given[], machine: readonly string[] =
     ...members,
     initialCluster,
     ...withoutVote(option, members.initialCluster.length > 0),
+    isFromSetup: isYes(option('from-setup')),
     zone: parseZone(option('zone')),
     location: parseLocation(option('location')),
     settings,
@@ -380,13 +390,16 @@ function withoutVote(
 
 /** Parses `spare` or `learner`, neither of which an initial member can be. */
 function isChosen(given: Given | undefined, isFirstMember: boolean): boolean {
-  if (given === undefined || /^(no|off|false|)$/i.test(given.value)) return false;
-  const { name, value, from } = given;
-  if (!/^(yes|on|true)$/i.test(value)) {
-    throw badConfig(from, `${name} must be yes or no, not '${value}'`);
-  }
+  if (given === undefined || !isYes(given)) return false;
   if (!isFirstMember) return true;
+  const { name, from } = given;
   throw badConfig(from, `an initial member cannot be a ${name}: use join, not initial-cluster`);
+}
+
+function isYes(given: Given | undefined): boolean {
+  if (given === undefined || /^(no|off|false|)$/i.test(given.value)) return false;
+  if (/^(yes|on|true)$/i.test(given.value)) return true;
+  throw badConfig(given.from, `${given.name} must be yes or no, not '${given.value}'`);
 }
 
 function parseZone(given: Given | undefined): string | null {

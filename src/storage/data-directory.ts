@@ -14,6 +14,7 @@
  *   backup-place               where the node last wrote backups, if it writes any
  *   trust                      exists once the node has received a snapshot from a peer, or its
  *                              state has differed from its peers' state
+ *   founding-*                 left by `setup` until the node has a cluster (founding-files.ts)
  *   unfinished                 exists while the contents are being replaced (rebuild.ts)
  */
 
@@ -33,6 +34,7 @@ import type { GroupId, NodeId } from '../raft/types.js';
 import { diskIdOf } from './disk-space.js';
 import { DurableIndex } from './durable-index.js';
 import { exists, freeBytes } from './files.js';
+import { deleteFoundingFiles, permitFile } from './founding-files.js';
 import { type Identity, IdentityFile, newIncarnation } from './identity-file.js';
 import { JournaledLogStore } from './journaled-log-store.js';
 import type { Layout } from './layout.js';
@@ -119,6 +121,8 @@ export class DataDirectory {
   private databases: Databases | null = null;
   /** True if 0.15.0 was the last to run here. Its file has a password's digest, and is deleted. */
   hasStartValues = false;
+  /** True if `setup` has allowed this node to found an empty cluster. */
+  hasPermit = false;
 
   private constructor(
     readonly dir: string,
@@ -155,6 +159,7 @@ export class DataDirectory {
     const directory = new DataDirectory(dir, options, isPrivate, identity, diskShare);
     directory.databases = created;
     directory.hasStartValues = await exists(path.join(dir, startValuesFile));
+    directory.hasPermit = await exists(permitFile(dir));
     return directory;
   }
 
@@ -171,10 +176,12 @@ export class DataDirectory {
     this.databases = await lock(dir, this.options, (bytes) => progress?.addLoaded(bytes));
     // Another process may have voted, or replaced the contents, before the lock was taken.
     this.identityFile = this.databases.identity;
-    if (this.identity.incarnation === incarnation)
-      return rm(path.join(dir, startValuesFile), { force: true });
-    await this.close();
-    throw usedByAnother(dir);
+    if (this.identity.incarnation !== incarnation) {
+      await this.close();
+      throw usedByAnother(dir);
+    }
+    await rm(path.join(dir, startValuesFile), { force: true });
+    if (this.identity.clusterId !== null) await deleteFoundingFiles(dir);
   }
 
   private get opened(): Databases {
@@ -259,6 +266,7 @@ export class DataDirectory {
   async setClusterId(clusterId: string): Promise<void> {
     if (this.identity.clusterId === clusterId) return;
     await this.identityFile.save({ ...this.identity, clusterId });
+    await deleteFoundingFiles(this.dir);
   }
 
   /**

@@ -44,9 +44,9 @@ describe('commands that no test runs', () => {
   });
 });
 
-it('the production guide leads to a working cluster within 400 words', () => {
+it('the production guide leads to a cluster and a connected application within 400 words', () => {
   const { text } = TypedPage.read('docs/operate/production.md');
-  const [, start] = /^(.*?cluster status.*?)^## /ms.exec(text)!;
+  const [, start] = /^(.*?cluster status.*?from_url.*?)^## /ms.exec(text)!;
   expect(start!.split(/\s+/).length).toBeLessThanOrEqual(400);
 });
 

@@ -75,8 +75,8 @@ function mayHelp(error: Error): boolean {
  * As in Redis, an IPv6 address has no brackets, and an empty host stands for the node that sent the
  * reply.
  */
-function movedTo(error: Error, asked: HostPort): HostPort | null {
-  const [, host, port] = /^MOVED \d+ (\S*):(\d+)$/.exec(error.message) ?? [];
+export function movedTo(error: Error, asked: HostPort): HostPort | null {
+  const [, host, port] = /^(?:MOVED|ASK) \d+ (\S*):(\d+)$/.exec(error.message) ?? [];
   if (host === undefined) return null;
   return { host: host.replace(/^\[(.*)\]$/, '$1') || asked.host, port: Number(port) };
 }

@@ -1,6 +1,8 @@
 /** Classifies the nodes' error replies, and formats them for operators. */
 
-const passwordHint = 'Set the password with --password or TGCACHE_REQUIREPASS.';
+const passwordHint =
+  'Set the password with --password or TGCACHE_REQUIREPASS. After setup, a machine takes it ' +
+  'from /etc/tgcache/secrets.';
 
 /**
  * Formats an error reply for operators. Removes the error code and adds what to do about a failed
@@ -20,4 +22,8 @@ export function isTransient({ message }: Error): boolean {
 /** Returns true for a login or permission error. Other nodes would return the same error. */
 export function isUserRefused({ message }: Error): boolean {
   return /^(NOPERM|NOAUTH|WRONGPASS) /.test(message);
+}
+
+export function isPasswordRefused(message: string): boolean {
+  return message.startsWith('WRONGPASS ');
 }

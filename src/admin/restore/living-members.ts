@@ -1,5 +1,5 @@
 /**
- * Probes the other members' peer ports, so that `recover` can tell whether they are really gone. A
+ * Probes the other members' peer ports, so that `recover` and `setup` can tell which are running. A
  * paused or busy member accepts connections without responding, and counts as running.
  */
 
@@ -11,6 +11,8 @@ import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
 import type { TcpTransport } from '../../transport/tcp-transport.js';
 
+type Self = Pick<Identity, 'nodeId' | 'clusterId' | 'incarnation'>;
+
 /** Maximum time until a connection is accepted. */
 const dialMs = 3000;
 
@@ -20,26 +22,39 @@ export interface LoneTransport {
   readonly stop: () => Promise<void>;
 }
 
+/** A node's hello, the reason why it didn't send one, or null if nothing listens there. */
+export type Greeting = PeerHello | string | null;
+
 /** Returns a message for each member that may still be running. `self` is this node. */
 export async function livingMembers(
   members: readonly Member[],
   config: NodeConfig,
   self: Identity,
-  { transport, stop }: LoneTransport,
+  transport: LoneTransport,
 ): Promise<string[]> {
   const others = members.filter(({ id }) => id !== self.nodeId);
+  const addresses = others.map(({ peerAddress }) => peerAddress);
+  const greetings = await greet(addresses, config, self, transport);
+  return others.flatMap((member, at) => {
+    const problem = findProblem(member, self, greetings[at] ?? null);
+    return problem === null ? [] : [`${member.id} at ${member.peerAddress} ${problem}`];
+  });
+}
+
+/** Introduces this node at each peer address, which changes nothing there. */
+export async function greet(
+  addresses: readonly string[],
+  config: NodeConfig,
+  self: Self,
+  { transport, stop }: LoneTransport,
+): Promise<Greeting[]> {
   await transport.start(onlyAsking(config, self));
   try {
-    const answers = await Promise.all(
-      others.map(async (member) => {
-        const { id, peerAddress } = member;
-        if (!(await accepts(peerAddress))) return [];
-        const hello = await transport.introduce(peerAddress).catch(reasonOf);
-        const problem = findProblem(member, self, hello);
-        return problem === null ? [] : [`${id} at ${peerAddress} ${problem}`];
-      }),
+    return await Promise.all(
+      addresses.map(async (address) =>
+        (await accepts(address)) ? transport.introduce(address).catch(reasonOf) : null,
+      ),
     );
-    return answers.flat();
   } finally {
     await stop();
   }
@@ -49,7 +64,8 @@ export async function livingMembers(
 const reasonOf = (error: Error) => String(error.cause ?? error.message);
 
 /** Describes why the member seems to be alive, or returns null if it isn't at its address. */
-function findProblem(member: Member, self: Identity, answer: PeerHello | string): string | null {
+function findProblem(member: Member, self: Identity, answer: Greeting): string | null {
+  if (answer === null) return null;
   if (typeof answer === 'string') {
     return `accepts connections, but doesn't respond like a node (${answer})`;
   }
@@ -79,7 +95,7 @@ function accepts(address: string): Promise<boolean> {
 }
 
 /** Returns a handler that introduces this node to its peers, but rejects incoming connections. */
-function onlyAsking(config: NodeConfig, { nodeId, clusterId, incarnation }: Identity) {
+function onlyAsking(config: NodeConfig, { nodeId, clusterId, incarnation }: Self) {
   // Apart from the IDs and two addresses, the fields are placeholders, as this node isn't running.
   const hello: PeerHello = {
     nodeId,

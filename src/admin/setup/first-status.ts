@@ -1,29 +1,33 @@
 /** Waits briefly for a node that setup has started, in order to report the cluster's state. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { HostPort } from '../../net/host-port.js';
+import type { NodeConfig } from '../../settings/node-config.js';
 import type { Nodes } from '../client/nodes.js';
 import { isCaughtUp, leaderOf, type NodeStatus } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 import { memberId } from './identity.js';
-import { peerAddress } from './node-files.js';
+import type { Machine } from './machine.js';
+import { peerAddress, peerOf } from './node-files.js';
+import { isInCluster } from './running-members.js';
 import type { Service } from './service.js';
-import type { Machine } from './setup.js';
 
 const pollMs = 1000;
 /** How many polls a node gets to open its peer port, and then to catch up with a leader. */
 const pollsMax = 60;
 /** A new cluster can't form while a member is absent, so there is little point in waiting. */
 const pollsMaxWithAbsent = 3;
+/** How long a founder gets to form its cluster, and a changed password to take effect. */
+const pollsToSettle = 8;
 
 export interface FirstStatus {
   readonly nodes: readonly NodeStatus[];
   /** If there is no leader, the initial members whose peer port doesn't answer. */
   readonly absent: readonly string[];
+  /** True if all initial members are running and empty, and none of them founds the cluster. */
+  readonly lacksFounder: boolean;
 }
 
 export interface Watched {
-  readonly id: string;
-  readonly peerListen: HostPort;
+  readonly config: NodeConfig;
   readonly nodes: Nodes;
   readonly hosts: readonly string[];
   /** False if the node was already running, so that there is nothing to wait for. */
@@ -32,10 +36,16 @@ export interface Watched {
 
 /** Throws CommandError if the service isn't running. */
 export async function awaitFirstStatus(
-  { id, peerListen, hosts, hasStarted, nodes: { addresses, ...login } }: Watched,
-  machine: Pick<Machine, 'isPortOpen' | 'statusOf'>,
+  { config, hosts, hasStarted, nodes: { addresses, ...login } }: Watched,
+  machine: Pick<Machine, 'isPortOpen' | 'statusOf' | 'greet'>,
   service: Pick<Service, 'isActive'>,
 ): Promise<FirstStatus> {
+  const { id, peerListen } = config;
+  const areAllIdle = async () =>
+    (await machine.greet(config, hosts.map(peerOf))).every(
+      (hello) =>
+        hello !== null && typeof hello !== 'string' && !isInCluster(hello) && !hello.restores,
+    );
   const requireActive = async () => {
     if (await service.isActive()) return;
     throw new CommandError("the node isn't running. To see why, run: journalctl -u tgcache");
@@ -53,10 +63,12 @@ export async function awaitFirstStatus(
     const running = [id, ...hosts.flatMap((_, at) => (open[at] ? [memberId(at)] : []))];
     const isReady = (member: string) =>
       nodes.some((each) => each.node === member && leader !== null && isCaughtUp(each, leader));
-    const isSettled =
-      !hasStarted || running.every(isReady) || nodes.some(({ role }) => role === 'refused');
+    const isLate = !hasStarted || poll >= pollsToSettle;
+    const lacksFounder = isLate && leader === null && absent.length === 0 && (await areAllIdle());
+    const isRefused = isLate && nodes.some(({ role }) => role === 'refused');
+    const isSettled = !hasStarted || running.every(isReady) || isRefused || lacksFounder;
     if (isSettled || poll >= (absent.length > 0 ? pollsMaxWithAbsent : pollsMax)) {
-      return { nodes, absent };
+      return { nodes, absent, lacksFounder };
     }
     await sleep(pollMs);
   }

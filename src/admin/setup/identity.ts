@@ -4,8 +4,8 @@ import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import net from 'node:net';
-import { isLoopback } from '../../net/host-port.js';
-import { machineAddresses } from '../../settings/advertised-addresses.js';
+import { networkInterfaces } from 'node:os';
+import { isAnyHost, isLoopback } from '../../net/host-port.js';
 import { defaultClientPort } from '../../settings/node-config.js';
 import { CommandError } from '../command-error.js';
 
@@ -19,7 +19,12 @@ export interface Network {
 }
 
 export const realNetwork: Network = {
-  ownAddresses: machineAddresses,
+  // In a routed network, a machine's stable address is on its loopback interface.
+  ownAddresses: () =>
+    Object.values(networkInterfaces())
+      .flatMap((each) => each ?? [])
+      .map(({ address }) => address)
+      .filter((address) => !isLoopback(address) && !/^(169\.254\.|fe80:)/i.test(address)),
   async resolve(host) {
     const found = await lookup(host, { all: true }).catch(() => []);
     return found.map(({ address }) => address);
@@ -83,9 +88,8 @@ export async function identify(request: IdentityRequest, network: Network): Prom
   const members = await Promise.all(hosts.map(resolve));
   if (isNewCluster) checkMembers(members);
   const own = network.ownAddresses();
-  const isHere = ({ addresses }: Resolved) =>
-    addresses.some((each) => isLoopback(each) || own.includes(each));
-  const ownText = `its addresses are ${own.join(', ') || 'all loopback'}`;
+  const isHere = ({ addresses }: Resolved) => isAmong(addresses, own);
+  const ownText = describeOwn(own);
 
   const chosen = address === undefined ? null : await resolve(address);
   // A node that took another machine's ID would cost that machine its vote.
@@ -114,6 +118,21 @@ export async function identify(request: IdentityRequest, network: Network): Prom
     listenHost: isHere(self) ? await listenHostOf(self, others, network) : self.host,
     isSpare: member === undefined,
   };
+}
+
+const isAmong = (addresses: readonly string[], own: readonly string[]) =>
+  addresses.some((each) => isLoopback(each) || own.includes(each));
+
+const describeOwn = (own: readonly string[]) =>
+  `its addresses are ${own.join(', ') || 'all loopback'}`;
+
+/** Returns why a node can't listen on this host here, as on a cloned machine, or null if it can. */
+export async function foreignHostProblem(host: string, network: Network): Promise<string | null> {
+  const own = network.ownAddresses();
+  const addresses = await network.resolve(host);
+  // A name that can't be resolved right now may still be this machine's.
+  if (isAnyHost(host) || addresses.length === 0 || isAmong(addresses, own)) return null;
+  return `${host}, which isn't this machine (${describeOwn(own)})`;
 }
 
 function checkMembers(members: readonly Resolved[]): void {

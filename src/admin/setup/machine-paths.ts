@@ -23,6 +23,23 @@ export class MachinePaths {
     return this.of('/etc/tgcache/secrets');
   }
 
+  get caCertificate(): string {
+    return this.of('/etc/tgcache/ca.crt');
+  }
+
+  /** Doesn't exist if the operator has their own CA. */
+  get caKey(): string {
+    return this.of('/etc/tgcache/ca.key');
+  }
+
+  get certificate(): string {
+    return this.of('/etc/tgcache/node.crt');
+  }
+
+  get key(): string {
+    return this.of('/etc/tgcache/node.key');
+  }
+
   /** Exists from setup's first change until the service has been started. */
   get unfinished(): string {
     return this.of('/etc/tgcache/setup-unfinished');

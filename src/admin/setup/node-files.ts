@@ -9,6 +9,7 @@ import { MiB } from '../../limits.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { machineAddresses } from '../../settings/advertised-addresses.js';
 import { refuseExampleSecrets } from '../../settings/example-secrets.js';
+import { isSettingName } from '../../settings/known-names.js';
 import {
   defaultClientPort,
   httpPortOffset,
@@ -22,7 +23,7 @@ import { readEnvironment } from '../../settings/sources.js';
 import { type Identity, memberId, spareId } from './identity.js';
 import type { MachinePaths } from './machine-paths.js';
 import type { MemoryChoice } from './sizes.js';
-import type { Secrets } from './token.js';
+import type { Secrets, SettingValues } from './token.js';
 
 export const clientAddress = (host: string): HostPort => ({ host, port: defaultClientPort });
 export const peerAddress = (host: string): HostPort => ({
@@ -33,16 +34,18 @@ export const peerAddress = (host: string): HostPort => ({
 /** The number of daily backups that each node keeps. */
 export const backupCount = 3;
 
-function example(name: string): string {
+function examplePath(name: string): string {
   const root = path.dirname(createRequire(import.meta.url).resolve('tgcache/package.json'));
-  return readFileSync(path.join(root, 'examples/systemd', name), 'utf8');
+  return path.join(root, 'examples/systemd', name);
 }
+
+const example = (name: string) => readFileSync(examplePath(name), 'utf8');
 
 export function unitText(): string {
   return example('tgcache.service');
 }
 
-const peerOf = (host: string) => formatHostPort(peerAddress(host));
+export const peerOf = (host: string) => formatHostPort(peerAddress(host));
 const membersOf = (hosts: readonly string[]) =>
   hosts.map((host, at) => `${memberId(at)}=${peerOf(host)}`);
 
@@ -51,16 +54,33 @@ function settingLine(name: string, value: string): string {
   return `${name}: ${/^[\w/][\w/.:=,-]*$/.test(value) ? value : JSON.stringify(value)}`;
 }
 
-/**
- * An initial member always gets `initial-cluster`, even if it replaces a lost machine. That can't
- * start a second cluster, because one only forms if all of those members are empty.
- */
-export function configText(
-  hosts: readonly string[],
-  { id, host, listenHost, isSpare }: Identity,
-  { limitBytes, hasSmallReserve }: MemoryChoice,
-  paths: MachinePaths,
-): string {
+/** Returns the settings that make every port require TLS, without client certificates. */
+export function tlsSettings(paths: MachinePaths): SettingValues {
+  return {
+    'tls-port': String(defaultClientPort),
+    'tls-replication': 'yes',
+    'http-tls': 'yes',
+    'tls-auth-clients': 'no',
+    'tls-ca-cert-file': paths.caCertificate,
+    'tls-cert-file': paths.certificate,
+    'tls-key-file': paths.key,
+  };
+}
+
+export interface NodePlan {
+  readonly hosts: readonly string[];
+  readonly identity: Identity;
+  readonly memory: MemoryChoice;
+  readonly usesTls: boolean;
+  /** These override the example's. */
+  readonly settings: SettingValues;
+}
+
+/** An initial member always gets `initial-cluster`, even if it replaces a lost machine. */
+export function configText(plan: NodePlan, paths: MachinePaths): string {
+  const { hosts, identity, memory } = plan;
+  const { id, host, listenHost, isSpare } = identity;
+  const { limitBytes, hasSmallReserve } = memory;
   const listen = (offset: number) =>
     formatHostPort({ host: listenHost, port: defaultClientPort + offset });
   const values: Record<string, string> = {
@@ -73,17 +93,29 @@ export function configText(
     'memory-reserve': hasSmallReserve ? 'small' : 'normal',
     'backup-dir': paths.backups,
     'backup-keep': String(backupCount),
+    ...(plan.usesTls ? tlsSettings(paths) : {}),
+    ...plan.settings,
   };
   const membership = [
     ...(listenHost === host ? [] : [settingLine('peer-advertise', peerOf(host))]),
     ...(isSpare
       ? [settingLine('join', hosts.map(peerOf).join()), 'spare: yes']
       : [settingLine('initial-cluster', membersOf(hosts).join())]),
+    'from-setup: yes',
   ];
-  return example('node.yaml').replace(/^([\w-]+): .*/gm, (line, name: string) => {
+  const text = example('node.yaml').replace(/^([\w-]+): .*/gm, (line, name: string) => {
     if (name === 'initial-cluster') return membership.join('\n');
     return values[name] === undefined ? line : settingLine(name, values[name]);
   });
+  const others = Object.entries(values).filter(([name]) => !text.includes(`\n${name}: `));
+  const lines = others.map(([name, value]) => `${settingLine(name, value)}\n`);
+  return lines.length === 0 ? text : `${text}\n${lines.join('')}`;
+}
+
+/** Returns the settings that every node from `setup` starts out with. */
+export function exampleSettings(): Given[] {
+  const isSetting = ({ name }: Given) => isSettingName(name);
+  return readConfigFile(examplePath('node.yaml')).filter(isSetting);
 }
 
 /**
@@ -98,12 +130,14 @@ export function hostsIn({ id, initialCluster, join, peerAdvertise }: NodeConfig)
   return hosts.length > 0 && members.join() === membersOf(hosts).join() ? hosts : null;
 }
 
-export function secretsText({ password, clusterSecret }: Secrets): string {
+/** Keeps any other lines of `before`, which is the file's present text. */
+export function secretsText({ password, clusterSecret }: Secrets, before = ''): string {
+  const others = before.replace(/^[ \t]*TGCACHE_(REQUIREPASS|CLUSTER_SECRET)[ \t]*=.*\n?/gm, '');
   const quoted = (text: string) =>
     /^[\w+/=.-]+$/.test(text) ? text : `"${text.replace(/["\\$`]/g, '\\$&')}"`;
   return (
     `TGCACHE_REQUIREPASS=${quoted(password)}\n` +
-    `TGCACHE_CLUSTER_SECRET=${quoted(clusterSecret)}\n`
+    `TGCACHE_CLUSTER_SECRET=${quoted(clusterSecret)}\n${others}`
   );
 }
 

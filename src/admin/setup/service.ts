@@ -18,12 +18,15 @@ export interface NewFile {
   readonly path: string;
   readonly text: string;
   readonly mode: number;
+  /** True if the service's user must own it, rather than root. */
+  readonly isForService?: true;
 }
 
-/** Runs a program. Rejects with an error that includes its output. */
-export type RunProgram = (program: string, ...args: string[]) => Promise<unknown>;
+/** Runs a program, and returns its output. Rejects with an error that includes its messages. */
+export type RunProgram = (program: string, ...args: string[]) => Promise<string>;
 
-export const runProgram: RunProgram = (program, ...args) => promisify(execFile)(program, args);
+export const runProgram: RunProgram = async (program, ...args) =>
+  (await promisify(execFile)(program, args)).stdout;
 
 export class Service {
   constructor(
@@ -63,22 +66,37 @@ export class Service {
     }
   }
 
-  /** Creates the user and those of the files that don't exist, and starts the service. */
-  async install(files: readonly NewFile[]): Promise<void> {
+  /** Marks the setup as unfinished, and creates the service's user. */
+  async begin(): Promise<void> {
     const { configDir, unfinished } = this.paths;
     // Whatever the umask is, the service's user must be able to read its settings.
     if (fs.mkdirSync(configDir, { recursive: true }) !== undefined) fs.chmodSync(configDir, 0o755);
     replaceFile(unfinished, "Run 'tgcache-node setup' again to finish.\n", 0o644);
-    if (!(await this.succeeds('id', userName))) {
-      await this.require('useradd', '--system', '--shell', '/usr/sbin/nologin', userName);
-    }
-    for (const file of files) {
-      fs.mkdirSync(path.dirname(file.path), { recursive: true });
-      if (!fs.existsSync(file.path)) replaceFile(file.path, file.text, file.mode);
-    }
+    if (await this.succeeds('id', userName)) return;
+    const group = (await this.succeeds('getent', 'group', userName)) ? ['--gid', userName] : [];
+    await this.require('useradd', '--system', '--shell', '/usr/sbin/nologin', ...group, userName);
+  }
+
+  async write({ path: file, text, mode, isForService }: NewFile): Promise<void> {
+    fs.mkdirSync(path.dirname(file), { recursive: true });
+    replaceFile(file, text, mode);
+    if (isForService) await this.handOver(file);
+  }
+
+  /** Makes the service's user the owner of a file. */
+  async handOver(file: string): Promise<void> {
+    fs.chownSync(file, Number(await this.require('id', '-u', userName)), -1);
+  }
+
+  /** Starts the service, and marks the setup as finished. */
+  async finish(): Promise<void> {
     await this.require('systemctl', 'daemon-reload');
     await this.require('systemctl', 'enable', '--now', serviceName);
-    fs.rmSync(unfinished);
+    fs.rmSync(this.paths.unfinished);
+  }
+
+  async stop(): Promise<void> {
+    if (fs.existsSync(this.paths.unit)) await this.require('systemctl', 'stop', serviceName);
   }
 
   isActive(): Promise<boolean> {
@@ -92,8 +110,8 @@ export class Service {
     );
   }
 
-  private async require(program: string, ...args: string[]): Promise<void> {
-    await this.run(program, ...args).catch((cause: Error) => {
+  private async require(program: string, ...args: string[]): Promise<string> {
+    return this.run(program, ...args).catch((cause: Error) => {
       const text = `${cause.message.trim()}\nOnce that is fixed, run the same command again`;
       throw new CommandError(text, 1, { cause });
     });

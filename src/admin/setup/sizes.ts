@@ -1,8 +1,9 @@
 /** Applies the rules in docs/operate/sizing.md to a machine's memory and disks. */
-import { existsSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { limits, MiB } from '../../limits.js';
 import { autoMaxmemory } from '../../node/memory/plan.js';
+import { freeBytes } from '../../storage/files.js';
 import { CommandError } from '../command-error.js';
 import { sizeText } from '../operator.js';
 
@@ -40,10 +41,9 @@ export interface Disk {
 }
 
 /** Describes the file system on which a directory is, or will be. */
-export function diskOf(dir: string): Disk {
+export async function diskOf(dir: string): Promise<Disk> {
   if (!existsSync(dir)) return diskOf(path.dirname(dir));
-  const { bavail, bsize } = statfsSync(dir);
-  return { device: statSync(dir).dev, freeBytes: bavail * bsize };
+  return { device: statSync(dir).dev, freeBytes: await freeBytes(dir) };
 }
 
 /** Returns a warning for each disk that is too small for a full cache. */
@@ -54,12 +54,12 @@ export function diskWarnings(
 ): string[] {
   const forData = 5 * dataBytes + 2 * GiB;
   const forBackups = (backupCount + 1) * dataBytes;
-  const check = (what: string, neededBytes: number, { freeBytes }: Disk) =>
-    freeBytes >= neededBytes
+  const check = (what: string, neededBytes: number, disk: Disk) =>
+    disk.freeBytes >= neededBytes
       ? []
       : [
           `Warning: once the cache is full, ${what} need up to ${sizeText(neededBytes)} of disk ` +
-            `space, but only ${sizeText(freeBytes)} are free. Add space, or lower memory-limit.`,
+            `space, but only ${sizeText(disk.freeBytes)} are free. Add space, or lower memory-limit.`,
         ];
   const { data, backups } = disks;
   if (data.device === backups.device) {

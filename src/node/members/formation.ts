@@ -8,6 +8,10 @@
  *
  * If an initial member has `restore-from`, the first configuration arrives in a snapshot instead
  * (restorer.ts).
+ *
+ * A node that `setup` has configured only writes the first configuration if it has a permit. The
+ * others follow once they hear that it has. Otherwise, three reinstalled machines would form a
+ * second cluster after spares had replaced them.
  */
 import { createHash } from 'node:crypto';
 import { formatHostPort } from '../../net/host-port.js';
@@ -24,6 +28,8 @@ export interface InitialMember {
 
 export type FormationVerdict =
   | { readonly kind: 'wait'; readonly missing: readonly NodeId[] }
+  /** All initial members are empty, but this node isn't allowed to found a cluster. */
+  | { readonly kind: 'await-founder' }
   /** Write this configuration as the first entry of the log. */
   | {
       readonly kind: 'bootstrap';
@@ -103,6 +109,14 @@ export function waitingNote(config: NodeConfig, missing: readonly NodeId[]): Not
   return { level: 'warn', text };
 }
 
+export const awaitingFounderNote: Note = {
+  level: 'warn',
+  text:
+    'all initial members are empty: waiting for the one on which the cluster is being created. ' +
+    "If the cluster has lost all its data, run 'tgcache-node setup --token --restore FILE' on " +
+    "one machine, or 'tgcache-node setup HOST... --token' to start afresh",
+};
+
 /** Returns the log message for the verdict `expect`. */
 export function expectingNote(peer: NodeId, isFirstMember: boolean): Note {
   if (isFirstMember) return { level: 'info', text: `waiting for data from ${peer}'s cluster` };
@@ -123,7 +137,11 @@ function selfOf({ id, peerAdvertise }: NodeConfig): string {
 }
 
 /** This node. */
-type Self = Pick<PeerHello, 'incarnation'> & { readonly id: NodeId; readonly restores?: boolean };
+interface Self extends Pick<PeerHello, 'incarnation'> {
+  readonly id: NodeId;
+  readonly restores?: boolean;
+  readonly lacksPermit?: boolean;
+}
 
 export class Formation {
   private readonly heard = new Map<NodeId, PeerHello>();
@@ -173,6 +191,7 @@ export class Formation {
     );
     const by = configuration.voters.find((id) => this.node(id).restores);
     if (by !== undefined) return { kind: 'restore', by, configuration };
+    if (this.self.lacksPermit) return { kind: 'await-founder' };
     return { kind: 'bootstrap', clusterId: clusterIdOf(configuration), configuration };
   }
 

@@ -254,6 +254,11 @@ export class PeerManager {
         `to ${release} first`
       );
     }
+    // `setup` checks this too, but only if a member answers at the time.
+    const isEmpty = config.isFromSetup && ownClusterId === null;
+    if (isEmpty && isTlsOnly(peer) && !isTlsOnly(this.hello())) {
+      return `${config.id} would serve clients in plain text, but ${nodeId} requires TLS`;
+    }
     if (this.configuration === null) return null;
     const named = memberOf(this.configuration, nodeId);
     const { logged } = this.options.level;
@@ -271,4 +276,8 @@ export class PeerManager {
       ? `${nodeId} is already running with another data directory`
       : null;
   }
+}
+
+function isTlsOnly({ clientAddress, clientTlsAddress }: PeerHello): boolean {
+  return clientTlsAddress === clientAddress;
 }

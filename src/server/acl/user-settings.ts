@@ -58,6 +58,10 @@ export function loginRulesIn(rules: string): string {
     .join(separator);
 }
 
+export function passwordHashesIn(rules: string): string[] {
+  return rules.split(separator).flatMap((rule) => (rule.startsWith('#') ? [rule.slice(1)] : []));
+}
+
 function joined(rules: readonly string[]): string {
   return rules.map((rule) => eachWord(rule, escaped)).join(separator);
 }

@@ -1,28 +1,21 @@
 import * as fs from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { spareId } from '../../../src/admin/setup/identity.js';
-import { readNodeConfig, readSecretsFile } from '../../../src/admin/setup/node-files.js';
-import type { SetupRequest } from '../../../src/admin/setup/setup.js';
+import type { SetupRequest } from '../../../src/admin/setup/machine.js';
 import { chooseMemory, diskWarnings } from '../../../src/admin/setup/sizes.js';
 import { compiled } from '../../harness/processes/shared/compiled.js';
-import { FakeMachine, GiB, hosts } from './fake-machine.js';
+import { FakeMachine, GiB, hosts, member } from './fake-machine.js';
 
 const secrets = { password: `it's a "$pass" \\ #1`, clusterSecret: 'a-secret-of-the-nodes' };
-const configOf = ({ paths }: FakeMachine) => readNodeConfig(paths, readSecretsFile(paths.secrets));
+const token = { hosts, ...secrets, tls: null, settings: {} };
 const example = (name: string) => fs.readFileSync(compiled(`../examples/systemd/${name}`), 'utf8');
-
-async function expectRefusal(machine: FakeMachine, request: SetupRequest, reason: string) {
-  const before = [machine.files(), [...machine.commands]];
-  await expect(machine.setup.run(request)).rejects.toThrow(reason);
-  expect([machine.files(), machine.commands]).toEqual(before);
-}
 
 describe('the first machine', () => {
   it('gets a user, the unit, valid settings and private secrets, and is started', async () => {
     const machine = new FakeMachine('10.0.0.2');
     const { token } = await machine.setup.run({ hosts });
 
-    const { id, clientListen, initialCluster, settings } = configOf(machine);
+    const { id, clientListen, initialCluster, settings } = machine.config;
     expect([id, clientListen.host, initialCluster.length]).toEqual(['n2', '10.0.0.2', 3]);
     expect(settings.number('memory-limit')).toBe(3 * GiB);
     expect(settings.get('backup-dir')).toBe(machine.paths.backups);
@@ -50,9 +43,21 @@ describe('the first machine', () => {
     machine.write('/etc/tgcache/secrets', lines.join('\n'));
     machine.write('/etc/systemd/system/tgcache.service', 'ours');
     const before = machine.files();
-    const { token } = await machine.setup.run({ hosts });
-    expect(token).toEqual({ hosts, password: 'a #b', clusterSecret: '0123456789#abcdef' });
+    const result = await machine.setup.run({ hosts });
+    expect(result.token).toMatchObject({
+      hosts,
+      password: 'a #b',
+      clusterSecret: '0123456789#abcdef',
+    });
     expect(machine.files()).toMatchObject(before);
+    expect(fs.statSync(machine.paths.secrets).mode & 0o777).toBe(0o600);
+  });
+
+  it('uses an existing group for the user', async () => {
+    const machine = new FakeMachine();
+    machine.hasGroup = true;
+    await machine.setup.run({ hosts });
+    expect(machine.commands[0]).toMatch(/^useradd .* --gid tgcache tgcache$/);
   });
 
   it.each<[string, (machine: FakeMachine) => unknown]>([
@@ -73,7 +78,15 @@ describe('the first machine', () => {
   ])('is left alone with the message "%s"', async (reason, prepare) => {
     const machine = new FakeMachine();
     prepare(machine);
-    await expectRefusal(machine, { hosts }, reason);
+    await machine.expectRefusal({ hosts }, reason);
+  });
+
+  it('can be set up again after useradd has failed', async () => {
+    const machine = new FakeMachine();
+    machine.failing = 'useradd';
+    await expect(machine.setup.run({ hosts })).rejects.toThrow('run the same command again');
+    machine.failing = null;
+    expect((await machine.setup.run({ hosts })).hasStarted).toBe(true);
   });
 
   it('accepts a freshly formatted data disk', async () => {
@@ -85,7 +98,7 @@ describe('the first machine', () => {
   it('prints the files without the secrets in a dry run, even for another machine', async () => {
     const machine = new FakeMachine('10.9.9.9');
     fs.rmdirSync(machine.paths.of('/run/systemd/system'));
-    await machine.setup.dryRun({ hosts, secrets, address: '10.0.0.3' });
+    await machine.setup.dryRun({ token, address: '10.0.0.3' });
     expect(machine.lines.join('\n')).toMatch(/HIDDEN.*^id: n3$.*^ExecStart/ms);
     expect(machine.lines.join()).not.toContain(secrets.clusterSecret);
     expect([machine.files(), machine.commands]).toEqual([{}, []]);
@@ -93,27 +106,29 @@ describe('the first machine', () => {
 });
 
 describe('a repeated run', () => {
-  it.each([{ hosts }, { hosts: [] }, { hosts, secrets, address: '10.0.0.1', memoryBytes: GiB }])(
+  it.each([{ hosts }, {}, { token, address: '10.0.0.1', memoryBytes: GiB }])(
     'returns the token, and neither changes a file nor starts a stopped node (%#)',
     async (request) => {
       const machine = new FakeMachine();
-      await machine.setup.run({ hosts, secrets, memoryBytes: GiB });
+      await machine.setup.run({ token, memoryBytes: GiB });
       const before = [machine.files(), [...machine.commands]];
       const result = await machine.setup.run(request);
-      expect(result).toEqual({ token: { hosts, ...secrets }, hasStarted: false });
+      expect(result).toEqual({ token: token, hasStarted: false });
       expect([machine.files(), machine.commands]).toEqual(before);
     },
   );
 
   it.each<[string, SetupRequest]>([
     ['is for the cluster of', { hosts: [...hosts].reverse() }],
-    ['different secrets', { hosts, secrets }],
+    ['different secrets', { token }],
     ['is for the machine 10.0.0.1', { hosts, address: '10.0.0.2' }],
     ['edit memory-limit', { hosts, memoryBytes: GiB }],
+    ['edit maxkeys', { hosts, settings: { maxkeys: '5' } }],
+    ['turns TLS on', { hosts, isPlain: true }],
   ])('refuses other arguments with "%s"', async (reason, request) => {
     const machine = new FakeMachine();
     await machine.setup.run({ hosts });
-    await expectRefusal(machine, request, reason);
+    await machine.expectRefusal(request, reason);
   });
 
   it.each([
@@ -124,7 +139,7 @@ describe('a repeated run', () => {
     await machine.setup.run({ hosts });
     const text = machine.files()['node.yaml']!.replace(/^initial-cluster.*/m, line);
     machine.write('/etc/tgcache/node.yaml', text);
-    await expectRefusal(machine, { hosts: [] }, "members that setup didn't write");
+    await machine.expectRefusal({}, "members that setup didn't write");
   });
 
   it("doesn't add a service for a node that something else runs", async () => {
@@ -133,39 +148,20 @@ describe('a repeated run', () => {
     fs.rmSync(machine.paths.unit);
     machine.write('/var/lib/tgcache/log', '');
     const before = [machine.files(), [...machine.commands]];
-    expect((await machine.setup.run({ hosts: [] })).hasStarted).toBe(false);
+    expect((await machine.setup.run({})).hasStarted).toBe(false);
     expect([machine.files(), machine.commands]).toEqual(before);
 
     fs.rmSync(machine.paths.data, { recursive: true });
-    expect((await machine.setup.run({ hosts: [] })).hasStarted).toBe(true);
+    expect((await machine.setup.run({})).hasStarted).toBe(true);
   });
 
-  it.each(['tls-port: 7001', 'tls-replication: yes'])('warns about %s', async (line) => {
-    const machine = new FakeMachine();
-    await machine.setup.run({ hosts });
-    await machine.setup.run({ hosts });
-    expect(machine.lines.join()).not.toContain('TLS');
-    const files = 'tls-ca-cert-file: ca.crt\ntls-cert-file: n1.crt\ntls-key-file: n1.key\n';
-    machine.write('/etc/tgcache/node.yaml', machine.files()['node.yaml'] + files + line);
-    await machine.setup.run({ hosts });
-    expect(machine.lines.join()).toContain("the token doesn't include TLS");
+  it('refuses a clone, and names both addresses', async () => {
+    const [first, clone] = [new FakeMachine(), new FakeMachine('10.0.0.2')];
+    await first.setup.run({ token });
+    fs.cpSync(first.paths.of('/etc'), clone.paths.of('/etc'), { recursive: true });
+    const reason = "10.0.0.1, which isn't this machine (its addresses are 192.0.2.1, 10.0.0.2)";
+    await clone.expectRefusal({ token }, reason);
   });
-
-  it.each(['useradd', 'systemctl daemon-reload', 'systemctl enable'])(
-    'finishes a run that stopped at %s',
-    async (step) => {
-      const machine = new FakeMachine();
-      machine.failing = step;
-      await expect(machine.setup.run({ hosts })).rejects.toThrow('run the same command again');
-      const { 'setup-unfinished': _, ...written } = machine.files();
-      machine.failing = null;
-      expect((await machine.setup.run({ hosts })).hasStarted).toBe(true);
-      expect(machine.files()).toMatchObject(written);
-      expect(Object.keys(machine.files()).sort().join()).toBe('node.yaml,secrets,tgcache.service');
-      expect(machine.commands.filter((each) => each.startsWith('useradd'))).toHaveLength(1);
-      expect(machine.commands.at(-1)).toBe('systemctl enable --now tgcache');
-    },
-  );
 });
 
 describe("a machine's place in the cluster", () => {
@@ -179,37 +175,37 @@ describe("a machine's place in the cluster", () => {
   ])('is found by a name for %j, and it listens on %s', async (two, listenHost) => {
     const machine = new FakeMachine('10.0.0.2', { ...names, two });
     await machine.setup.run({ hosts: named });
-    const { id, peerListen, peerAdvertise } = configOf(machine);
+    const { id, peerListen, peerAdvertise } = machine.config;
     expect([id, peerListen.host, peerAdvertise.host]).toEqual(['n2', listenHost, 'two']);
   });
 
   it('is a listed name, and not a spare, if --address is what that name resolves to', async () => {
     const machine = new FakeMachine('10.0.0.2', names);
-    await machine.setup.run({ hosts: named, secrets, address: '10.0.0.2' });
-    expect(configOf(machine).id).toBe('n2');
+    await machine.setup.run({ token: { ...token, hosts: named }, address: '10.0.0.2' });
+    expect(machine.config.id).toBe('n2');
   });
 
   it.each<[string, SetupRequest]>([
     ["this machine isn't among", { hosts: ['10.0.0.7', 'two', 'three'] }],
-    ["10.0.0.2 isn't this machine", { hosts, secrets, address: '10.0.0.2' }],
+    ["10.0.0.2 isn't this machine", { token, address: '10.0.0.2' }],
     ['choose one with --address', { hosts: ['192.0.2.1', 'one', 'two'] }],
     ["tow can't be resolved", { hosts: ['one', 'tow', 'three'] }],
     ['two and 10.0.0.2 are the same machine', { hosts: ['one', 'two', '10.0.0.2'] }],
-    ['use --token to join', { hosts: [] }],
+    ['use --token to join', {}],
     ['exceeds this machine', { hosts, memoryBytes: 5 * GiB }],
-    ['cluster-secret', { hosts, secrets: { ...secrets, clusterSecret: 'short' } }],
+    ['cluster-secret', { token: { ...token, clusterSecret: 'short' } }],
   ])('is refused with "%s"', (reason, request) =>
-    expectRefusal(new FakeMachine('10.0.0.1', names), request, reason),
+    new FakeMachine('10.0.0.1', names).expectRefusal(request, reason),
   );
 
-  it.each(['leader', 'refused'] as const)('is a spare if a member answers as %s', async (role) => {
+  it('is a spare only once the cluster has formed', async () => {
     const machine = new FakeMachine('fd00::4');
-    machine.roles = ['no answer', 'starting'];
-    await expectRefusal(machine, { hosts, secrets }, 'has no leader yet');
-    machine.roles.push(role);
-    await machine.setup.run({ hosts, secrets });
-    expect(configOf(machine)).toMatchObject({ id: 'n-fd00--4', isSpare: true, initialCluster: [] });
-    expect((await machine.setup.run({ hosts: [] })).token).toEqual({ hosts, ...secrets });
+    machine.greetings = { '10.0.0.2': member({ clusterId: null }) };
+    await machine.expectRefusal({ token }, "hasn't formed yet");
+    machine.greetings['10.0.0.3'] = member();
+    await machine.setup.run({ token });
+    expect(machine.config).toMatchObject({ id: 'n-fd00--4', isSpare: true, initialCluster: [] });
+    expect((await machine.setup.run({})).token).toEqual(token);
   });
 
   it('has a valid ID of its own, however long its name is', () => {

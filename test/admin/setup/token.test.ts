@@ -10,6 +10,8 @@ const token: Token = {
   hosts: ['10.0.0.1', 'fd00::2', 'three.example'],
   password: 'hush "pass" wörd',
   clusterSecret: 'hush-secret-of-the-nodes',
+  tls: null,
+  settings: {},
 };
 const text = formatToken(token);
 const runs = { seed: 171, numRuns: byTier({ quick: 300, usual: 20_000 }) };
@@ -35,12 +37,27 @@ describe('a token', () => {
     expect(parseToken(` ${text.replace(/.{40}/g, '$&\r\n')}\n`)).toEqual(token);
   });
 
+  it('has the form of 0.15.0 unless it carries TLS or settings', () => {
+    expect(text).toBe(
+      withChecksum(JSON.stringify([token.hosts, token.password, token.clusterSecret])),
+    );
+    const authority = { certificate: 'a\nb', privateKey: 'c\nd' };
+    for (const more of [
+      { tls: { names: ['cache.example'], authority } },
+      { settings: { maxkeys: '5' } },
+    ]) {
+      const long = formatToken({ ...token, ...more });
+      expect([long.slice(0, 9), parseToken(long)]).toEqual(['tgcache2_', { ...token, ...more }]);
+    }
+  });
+
   it.each([
     ['', 'is missing'],
+    [formatToken({ ...token, tls: { names: ['a b'], authority: null } }), "isn't an IP address"],
     [text.slice(0, -1), 'damaged or incomplete'],
-    [text.slice(3), 'must begin with tgcache1_'],
+    [text.slice(3), 'must begin with tgcache'],
     [text + text, 'damaged or incomplete'],
-    [text.replace('1', '2'), 'newer version'],
+    [text.replace('1', '3'), 'newer version'],
     [formatToken({ ...token, password: 'a\nTGCACHE_ID=n2' }), 'damaged'],
     [formatToken({ ...token, password: '' }), 'damaged'],
     [formatToken({ ...token, hosts: ['a\nspare: yes', 'b', 'c'] }), "isn't an IP address"],

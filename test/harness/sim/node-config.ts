@@ -44,6 +44,7 @@ export function nodeConfig({ id, initial, join, isSpare, settings }: SimNodeConf
     join,
     isSpare,
     isLearner: false,
+    isFromSetup: false,
     settings,
     clientListen: address(clientPort),
     peerListen: address(1),

@@ -28,7 +28,7 @@ const systemPackages = [
   'linux-image-cloud-amd64 tiny-initramfs busybox-static systemd-sysv udev dbus sudo procps',
   'openssh-server iproute2 iptables conntrack e2fsprogs xfsprogs curl redis-tools rclone',
   'docker.io docker-cli docker-buildx docker-compose containernetworking-plugins',
-  'systemd-container',
+  'systemd-container tcpdump',
 ];
 
 /** Under emulation, each of these would delay the boot by seconds. */

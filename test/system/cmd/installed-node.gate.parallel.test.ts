@@ -83,7 +83,13 @@ it('stays on loopback for a node without a password, because of protected mode',
 
 it('refuses a token in an argument without repeating it, and reads one from a pipe', async () => {
   const hosts = ['10.0.0.2', '10.0.0.1', '10.0.0.3'];
-  const token = formatToken({ hosts, password: 'hush', clusterSecret: 'hush-secret-of-nodes' });
+  const token = formatToken({
+    hosts,
+    password: 'hush',
+    clusterSecret: 'hush-secret-of-nodes',
+    tls: null,
+    settings: {},
+  });
   for (const words of [token, `--token ${token}`]) {
     const { code, stderr } = await machine.attempt(`tgcache-node setup --dry-run ${words}`);
     expect([code, stderr.includes(token)]).toEqual([2, false]);

@@ -24,12 +24,17 @@ case "$*" in
     } </dev/null >>node.log 2>&1 &
     until [ -e node.pid ]; do sleep 0.1; done ;;
   'stop tgcache' | 'disable --now tgcache' | 'kill --signal KILL tgcache')
+    isActive || exit 0
     kill -$([ $1 = kill ] && echo KILL || echo TERM) $(cat node.pid)
     while isActive; do sleep 0.1; done ;;
   *) echo "unexpected: systemctl $*" >&2; exit 1 ;;
 esac`;
 
-const standIns = { systemctl, useradd: 'echo "$*" >>users', id: 'grep -qs "$1" users' };
+const standIns = {
+  systemctl,
+  useradd: 'echo "$*" >>users',
+  id: 'grep -qs tgcache users && echo $UID',
+};
 
 /** Opens a sandbox with a switch, on which its own address is 10.0.0.254. */
 export async function openNetwork(): Promise<Sandbox> {

@@ -90,7 +90,7 @@ beforeAll(async () => {
   const create = (number: number, hosts = '') => Machine.create(box, number, hosts);
   nodes = [await create(1), await create(2), await create(3)];
   application = await create(9, [1, 2, 3].map((n) => `10.0.0.${n} cache.example`).join('\n'));
-  const token = await nodes[0].run('tgcache-node setup 10.0.0.{1,2,3}');
+  const token = await nodes[0].run('tgcache-node setup --no-tls 10.0.0.{1,2,3}');
   for (const node of nodes.slice(1)) {
     await node.run('tgcache-node setup --token', { TGCACHE_SETUP_TOKEN: token });
   }
