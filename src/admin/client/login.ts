@@ -16,6 +16,16 @@ export interface Login {
   readonly otherPassword?: string;
   /** If absent or null, the connection is not encrypted. */
   readonly tls?: ConnectionOptions | null;
+  /** True if the password came from the installed node's files, rather than from the operator. */
+  readonly isInstalled?: boolean;
+}
+
+/**
+ * Returns whether the login may only go to members that the cluster is connected to. A lost member's
+ * address may have been given to another machine, and without TLS, nothing would reveal that.
+ */
+export function avoidsLostMembers({ isInstalled = false, tls }: Login): boolean {
+  return isInstalled && !tls;
 }
 
 export interface LoginOptions extends TlsOptions {

@@ -8,9 +8,10 @@ import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { defaultClientPort, httpPortOffset } from '../../settings/node-config.js';
 import { CommandError } from '../command-error.js';
+import { memberRowsAt } from '../members/member-rows.js';
 import { ask, converse } from './ask.js';
 import { parseInfo } from './info.js';
-import type { Login } from './login.js';
+import { avoidsLostMembers, type Login } from './login.js';
 import { askProgress } from './starting-progress.js';
 import { TlsError } from './tls-options.js';
 
@@ -27,6 +28,8 @@ export interface Endpoint {
   readonly redisId?: string;
   /** True if a node gave us this address, which may lead elsewhere from this machine. */
   readonly isDiscovered?: boolean;
+  /** True if the login mustn't be sent to this address (see `avoidsLostMembers`). */
+  readonly isAvoided?: boolean;
 }
 
 /** A `spare` is a learner that replaces a lost member. */
@@ -157,6 +160,10 @@ function withoutAnswer(
 async function answerOf(endpoint: Endpoint, login: Login, asksClusterId = false): Promise<Answer> {
   if (endpoint.process === 'down' || endpoint.process === 'paused') {
     return withoutAnswer(endpoint, endpoint.process);
+  }
+  if (endpoint.isAvoided) {
+    const connectionError = 'not tried, because the cluster has lost contact with it';
+    return { ...withoutAnswer(endpoint, 'no answer', { connectionError }), leftMs: answerMs };
   }
   const { address } = endpoint;
   const untilMs = performance.now() + answerMs;
@@ -344,6 +351,11 @@ export async function statusOfMembers(
   given: readonly HostPort[],
   login: Login,
 ): Promise<NodeStatus[]> {
+  return (await discover(given, login)).nodes;
+}
+
+/** Implements statusOfMembers(), and also returns the addresses that the login mustn't go to. */
+async function discover(given: readonly HostPort[], login: Login) {
   const listings = await Promise.all(given.map((address) => membersOf(address, login)));
   const shards = [...new Set(listings.flatMap(({ shard }) => shard ?? []))];
   if (shards.length > 1) {
@@ -356,13 +368,15 @@ export async function statusOfMembers(
   ];
   const all = new Map(nodes.map((node) => [formatHostPort(node.address), node]));
   const named = given.map(formatHostPort);
+  const avoided = listings.flatMap(({ avoided }) => avoided).filter((id) => !named.includes(id));
   const endpoints = [...all].map(([id, node]) => {
-    return { ...node, id, http: null, process: null, isDiscovered: !named.includes(id) };
+    const [isDiscovered, isAvoided] = [!named.includes(id), avoided.includes(id)];
+    return { ...node, id, http: null, process: null, isDiscovered, isAvoided };
   });
   const listed = listings.flatMap(({ members }) =>
     members.map(({ address }) => formatHostPort(address)),
   );
-  return withoutAliases(await clusterStatus(endpoints, login), new Set(listed));
+  return { nodes: withoutAliases(await clusterStatus(endpoints, login), new Set(listed)), avoided };
 }
 
 /**
@@ -422,6 +436,7 @@ async function membersOf(address: HostPort, login: Login) {
     address: { host: host!, port: Number(port) },
     redisId: id!,
     isSelf: flags!.includes('myself'),
+    isFailing: flags!.includes('fail'),
     master: master === '-' ? id : master,
   }));
   const self = found.find(({ isSelf }) => isSelf);
@@ -432,8 +447,15 @@ async function membersOf(address: HostPort, login: Login) {
   const shard = parseInfo(String(info)).get('shard_name') ?? null;
   const members = typeof info === 'string' && shard === null ? found : sameMaster;
   const listedIds = typeof reply === 'string' ? (reply.match(/^\S+/gm) ?? []) : [];
+  const failing = members.filter(({ isFailing }) => isFailing && avoidsLostMembers(login));
+  // An unhealthy member has the same flag as a lost one, but is still connected.
+  const rows = failing.length > 0 ? await memberRowsAt(address, login, answerMs) : null;
+  const connected = (rows ?? []).filter((row) => row.connected).map((row) => row.clientAddress);
   return {
     shard,
+    avoided: failing
+      .map((member) => formatHostPort(member.address))
+      .filter((each) => !connected.includes(each)),
     listedIds: listedIds as readonly string[],
     members: members.map(({ address, redisId }) => ({ address, redisId })),
   };
@@ -447,9 +469,11 @@ export async function rankedNodes(
   login: Login,
   rank: (node: NodeStatus, leader: NodeStatus | null) => number,
 ): Promise<HostPort[]> {
-  const nodes = await statusOfMembers(given, login);
+  const { nodes, avoided } = await discover(given, login);
   const leader = leaderOf(nodes);
-  const sorted = [...nodes].sort((a, b) => rank(a, leader) - rank(b, leader));
+  const sorted = nodes
+    .filter(({ address }) => !avoided.includes(address))
+    .sort((a, b) => rank(a, leader) - rank(b, leader));
   return sorted.map(({ address }) => readHostPort(address)!);
 }
 

@@ -36,7 +36,10 @@ export class NamedNodes implements NodeFinder {
 
   find(): Nodes {
     const { options } = this;
-    if (options.installed !== undefined) return options.installed().nodes;
+    if (options.installed !== undefined) {
+      const { nodes, hasOwnPassword } = options.installed();
+      return { ...nodes, isInstalled: hasOwnPassword };
+    }
     const cluster = this.localCluster();
     if (cluster === null) {
       return { addresses: parseConnect(options.connect ?? usualAddress), ...loginOf(options) };

@@ -1,4 +1,7 @@
 /** The members of a cluster, as `TGCACHE MEMBER LIST` returns them. */
+import type { HostPort } from '../../net/host-port.js';
+import { ask } from '../client/ask.js';
+import type { Login } from '../client/login.js';
 
 export interface MemberRow {
   readonly id: string;
@@ -17,6 +20,17 @@ export interface MemberRow {
   readonly lag: number | null;
   /** `ready`, `loading` or `behind`. Null if the answering node doesn't know. */
   readonly readiness: string | null;
+}
+
+/** Returns one node's view of the members, even if it isn't the leader. Null if it gives none. */
+export async function memberRowsAt(
+  address: HostPort,
+  login: Login,
+  timeoutMs: number,
+): Promise<MemberRow[] | null> {
+  const commands = [['READONLY'], ['TGCACHE', 'MEMBER', 'LIST']];
+  const [, reply] = await ask({ ...login, address, commands, timeoutMs }).catch(() => []);
+  return Array.isArray(reply) ? memberRows(reply) : null;
 }
 
 export function memberRows(reply: unknown): MemberRow[] {

@@ -1,10 +1,9 @@
 /** Lists and changes the members of a running cluster. */
 
-import { ask } from '../client/ask.js';
 import { parseInfo } from '../client/info.js';
 import { askLeader, failure, type LeaderRequest, leaderRequest } from '../client/leader-client.js';
 import type { NodeFinder } from '../client/nodes.js';
-import { type MemberRow, memberRows } from './member-rows.js';
+import { type MemberRow, memberRows, memberRowsAt } from './member-rows.js';
 
 /** Only retry briefly, because the list is useful even without a leader. */
 const listMs = 3000;
@@ -27,9 +26,8 @@ export async function changeMembers(nodes: NodeFinder, words: readonly string[])
 export async function listMembers(nodes: NodeFinder): Promise<MemberList> {
   const asked = { ...leaderRequest(nodes, ['MEMBER', 'LIST']), withinMs: listMs };
   const reply = await askLeader(asked);
-  const members = memberRows(
-    reply instanceof Error ? await listAnywhere(asked, reply, nodes) : reply,
-  );
+  const members =
+    reply instanceof Error ? await listAnywhere(asked, reply, nodes) : memberRows(reply);
   const leader = members.find(({ role }) => role === 'leader')?.id ?? null;
   return { leader, members, replaced: await replacedMembers(asked) };
 }
@@ -41,20 +39,15 @@ async function replacedMembers(asked: LeaderRequest): Promise<readonly string[]>
   return replaced === '' ? [] : replaced.split(',');
 }
 
-/**
- * Falls back to any node's view of the members, for when there is no leader.
- * After READONLY, a node lists the members even if it isn't the leader.
- */
+/** Falls back to any node's view of the members, for when there is no leader. */
 async function listAnywhere(
   asked: LeaderRequest,
   error: Error,
   nodes: NodeFinder,
-): Promise<unknown> {
-  const { addresses, command, ...login } = asked;
-  for (const address of addresses) {
-    const commands = [['READONLY'], command];
-    const replies = await ask({ ...login, address, commands, timeoutMs: listMs }).catch(() => []);
-    if (Array.isArray(replies[1])) return replies[1];
+): Promise<MemberRow[]> {
+  for (const address of asked.addresses) {
+    const rows = await memberRowsAt(address, asked, listMs);
+    if (rows !== null) return rows;
   }
   throw failure(error, nodes);
 }

@@ -5,11 +5,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SlotRanges } from '../../statemachine/api/slots.js';
 import { type BackupSource, Interrupted } from '../backup/backup-source.js';
-import type { Login } from '../client/login.js';
+import { avoidsLostMembers, type Login } from '../client/login.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { type Operator, type Output, reportEveryMs } from '../operator.js';
-import { pollMs, sendCommand } from '../shards/shards.js';
+import { connectedNodes, pollMs, sendCommand, shardStatus } from '../shards/shards.js';
 import { ownsEachSlotOnce } from './manifest.js';
 import { type ListedShard, ShardLink } from './shard-link.js';
 
@@ -99,8 +99,16 @@ function interruption(error: unknown): Interrupted {
 
 async function listShards(nodes: NodeFinder): Promise<ListedShard[]> {
   const reply = await sendCommand(nodes, 'TGCACHE', 'SHARD-BACKUP', 'SHARDS');
-  const shards: ListedShard[] = JSON.parse(reply);
+  const listed: ListedShard[] = JSON.parse(reply);
+  const shards = avoidsLostMembers(nodes.find()) ? await withoutLostNodes(nodes, listed) : listed;
   return shards.sort((one, other) => one.name.localeCompare(other.name, 'en', { numeric: true }));
+}
+
+async function withoutLostNodes(nodes: NodeFinder, listed: readonly ListedShard[]) {
+  const { shards } = await shardStatus(nodes);
+  return listed.map((shard) => {
+    return { ...shard, nodes: shards.filter(({ id }) => id === shard.id).flatMap(connectedNodes) };
+  });
 }
 
 async function openLinks(shards: readonly ListedShard[], login: Login, tries: number) {

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type HostPort, readHostPort } from '../../net/host-port.js';
 import type { SlotRanges } from '../../statemachine/api/slots.js';
 import { askLeader, failure, leaderRequest } from '../client/leader-client.js';
+import { avoidsLostMembers } from '../client/login.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { slotsText } from './slot-lists.js';
@@ -198,11 +199,20 @@ export function nodesAt(nodes: NodeFinder, addresses: readonly HostPort[]): Node
 }
 
 export function nodesOfShards(nodes: NodeFinder, ...shards: readonly ShardRow[]): NodeFinder {
-  const hasTls = nodes.find().tls != null;
+  const login = nodes.find();
   const addresses = shards
-    .flatMap((shard) => shard.nodes)
-    .map(({ address, tlsAddress }) => readHostPort((hasTls ? tlsAddress : null) ?? address)!);
-  return nodesAt(nodes, addresses);
+    .flatMap((shard) => (avoidsLostMembers(login) ? connectedNodes(shard) : shard.nodes))
+    .map(({ address, tlsAddress }) => readHostPort((login.tls ? tlsAddress : null) ?? address)!);
+  if (addresses.length > 0) return nodesAt(nodes, addresses);
+  const find = () => {
+    throw new CommandError(findProblem(shards) ?? 'no node of these shards is connected');
+  };
+  return { find, isGuess: false };
+}
+
+/** What is known about the nodes of a shard that doesn't respond may be out of date. */
+export function connectedNodes({ nodes, report }: ShardRow): ShardRow['nodes'] {
+  return report === null ? [] : nodes.filter(({ connected }) => connected);
 }
 
 export function shardNamed({ shards }: ShardsReport, name: string): ShardRow {
