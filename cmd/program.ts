@@ -65,9 +65,11 @@ async function addOperatorCommands(program: Command): Promise<void> {
   const { addDataCommands } = await import('./data-commands.js');
   const { addMoveCommands } = await import('./move-commands.js');
   const { addRelayCommands } = await import('./relay-commands.js');
+  const { addRestartCommand } = await import('./restart-command.js');
   const { addSetupCommand } = await import('./setup-command.js');
   const { addShardCommands } = await import('./shard-commands.js');
   addSetupCommand(program);
+  addRestartCommand(program);
   addClusterCommands(program);
   addMemberCommands(program);
   addShardCommands(program);

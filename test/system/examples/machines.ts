@@ -23,6 +23,10 @@ case "$*" in
       code=0; wait $! || code=$?; echo $code >node.exit
     } </dev/null >>node.log 2>&1 &
     until [ -e node.pid ]; do sleep 0.1; done ;;
+  'is-failed tgcache') [ -e node.exit ] && [ $(cat node.exit) != 0 ] ;;
+  'restart tgcache')
+    if isActive; then "$0" stop tgcache; fi
+    "$0" start tgcache ;;
   'stop tgcache' | 'disable --now tgcache' | 'kill --signal KILL tgcache')
     isActive || exit 0
     kill -$([ $1 = kill ] && echo KILL || echo TERM) $(cat node.pid)
