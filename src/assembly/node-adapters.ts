@@ -4,6 +4,7 @@
  */
 
 import { randomBytes, randomInt } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
 import { newestLevel, oldestPeer } from '../levels.js';
 import type { Logger } from '../log.js';
 import type { IoProcesses } from '../net/io/io-processes.js';
@@ -17,6 +18,7 @@ import type { DataDirectory } from '../storage/data-directory.js';
 import { diskSpace } from '../storage/files.js';
 import { type AssembledServer, createClientServer } from './client-server.js';
 import { detectMemory } from './detect-memory.js';
+import { loopbackWarnings } from './loopback-names.js';
 import { makeTlsPorts, peerTransport } from './peer-transport.js';
 
 const random: Random = { below: (bound) => randomInt(bound), bytes: (count) => randomBytes(count) };
@@ -42,6 +44,10 @@ export async function realAdapters(
   const clock = new SystemClock();
   const { logger } = hooks;
   const ioProcesses = await makeIoProcesses(config, logger);
+  // The start doesn't wait for this, because looking up the peers' names can take long.
+  void loopbackWarnings(config, lookup).then((texts) => {
+    for (const text of texts) logger.warn(text);
+  });
   let tls = await makeTlsPorts(config, logger, clock);
   // A link to another cluster may need TLS even if no port does, so this loads the certificates on
   // demand.
