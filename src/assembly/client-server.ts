@@ -66,6 +66,9 @@ export function createClientServer(
   const { clock, random, network, changeFiles, readDisk, tls, loadCredentials } = environment;
   const { id: nodeId, settings } = config;
   const { logger } = hooks;
+  // This has its own level, so that CONFIG SET can't hide its own line, or the ones that follow.
+  const securityLogger = logger.child({});
+  securityLogger.level = logger.level === 'silent' ? 'silent' : 'info';
   const served = createServer({
     nodeId,
     group,
@@ -91,6 +94,7 @@ export function createClientServer(
         faultLogText,
       ),
     onNotice: (fields, text) => logger.info(fields, text),
+    onSecurityEvent: (fields, text) => securityLogger.info(fields, text),
     onWarning: (fields, text) => logger.warn(fields, text),
     onScriptLog: (level, text) => logger[scriptLogLevels[level]!]({ by: 'script' }, text),
   });

@@ -3,6 +3,7 @@
  * Each node logs its configured values (configured-values.ts). Any node that then finds an edit
  * applies it as CONFIG SET would, so nothing depends on the leader, which may run an older release.
  */
+
 import type { Group, GroupReport, SettingPairs, SharedSettings } from '../group/group.js';
 import type { MemberRow, Membership } from '../group/membership.js';
 import type { Notice } from '../group/node-reports.js';
@@ -15,6 +16,7 @@ import { mistakeIn } from '../settings/prefix-lists.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import type { Acl } from './acl/acl.js';
 import { hashPasswordSlowly } from './acl/passwords.js';
+import type { SecurityLog } from './acl/security-log.js';
 import {
   baselineSetting,
   ConfiguredValues,
@@ -35,6 +37,7 @@ export interface EditedSettingsParts {
   /** True if 0.15.0 last ran on this data, and may have left this node's record outdated. */
   readonly isJustUpgraded: boolean;
   readonly acl: Acl;
+  readonly securityLog: Pick<SecurityLog, 'recordSettings'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly faults: Pick<Faults, 'guarded'>;
   readonly onNotice: (fields: object, text: string) => void;
@@ -156,6 +159,10 @@ export class EditedSettings {
       ];
     });
     if (!isStored || applied.length === 0) return;
+    if (applied.includes(passwordSetting)) {
+      const change = { name: passwordSetting, value: this.password };
+      this.parts.securityLog.recordSettings(null, null, [change]);
+    }
     this.parts.onNotice(
       {},
       `a majority of the voters was restarted with an edit, which has set ${applied.join(', ')}`,

@@ -87,6 +87,10 @@ export const serverLimits = {
   /** Maximum length of a client's name, and of a key or channel in ACL LOG. */
   clientNameBytesMax: 4 * KiB,
   aclLogNameBytesMax: 1 * KiB,
+  /** The security log shows this many characters of a user's rules. */
+  loggedRulesMax: 4 * KiB,
+  /** The security log shows the failed logins of this many addresses per minute. */
+  failedLoginHostsMax: 10,
   /** Total length of the arguments of a command that MONITOR shows. */
   monitoredBytesMax: 2 * MiB,
   /** The console picks the slow commands that it shows from this many newest slow log entries. */

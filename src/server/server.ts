@@ -13,6 +13,7 @@ import type { Clock, Random } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/api/commands.js';
 import { Acl } from './acl/acl.js';
+import { SecurityLog } from './acl/security-log.js';
 import { ActiveClients } from './clients/active-clients.js';
 import type { Client } from './clients/client.js';
 import { ClientPause } from './clients/client-pause.js';
@@ -97,6 +98,8 @@ export interface ServerOptions {
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
   /** Records an operator's action in the node's log. */
   readonly onNotice: (fields: object, text: string) => void;
+  /** Writes a line of the security log. */
+  readonly onSecurityEvent: (fields: object, text: string) => void;
   /** Writes a log message of a script, with the level given to redis.log(). */
   readonly onScriptLog: (level: number, text: string) => void;
 }
@@ -193,6 +196,7 @@ function ownChecks(server: Server): readonly (() => void)[] {
     () => void acl.confirmations.confirmWaiting(),
     () => maintenance.tick(),
     () => tracking.tick(),
+    () => server.securityLog.tick(),
   ];
 }
 
@@ -228,6 +232,7 @@ function createParts(options: ServerOptions) {
     clients,
     table,
     describe,
+    securityLog: basics.securityLog,
     unsubscribe: (client: Client) => pubsub.forget(client),
   });
   const dispatcher = new Dispatcher({
@@ -286,7 +291,7 @@ function createParts(options: ServerOptions) {
       extensions,
     ],
   });
-  const editedSettings = new EditedSettings({ ...options, acl, faults });
+  const editedSettings = new EditedSettings({ ...options, ...basics, acl });
   const diagnosis = new Diagnosis({ ...options, ...basics, ...metrics, acl, editedSettings });
   const commandPath = { pause, maintenance, acl, dispatcher, connections };
   return { ...basics, ...metrics, ...pushes, ...commandPath, editedSettings, diagnosis };
@@ -309,6 +314,7 @@ function createBasics(options: ServerOptions) {
     extensions,
     clusterRpc,
     shownRole: new ShownRole({ group, clock, live, clusterRpc }),
+    securityLog: new SecurityLog(clock, options.onSecurityEvent),
     faults: new Faults({ clock, onFault }),
     clientScheduler: new ClientScheduler(clock),
     deliveries: new Deliveries(clock),

@@ -6,6 +6,7 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import { changeRefusal, refusalText } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
+import type { SecurityLog } from '../../server/acl/security-log.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local, type Outcome } from '../../server/local-spec.js';
@@ -18,6 +19,7 @@ export interface BackupCommandParts {
   readonly sharedSettings: SharedSettings;
   readonly table: CommandTable;
   readonly backups: Backups;
+  readonly securityLog: SecurityLog;
 }
 
 export const needsAllKeys =
@@ -56,12 +58,14 @@ function run(parts: BackupCommandParts, client: Client, args: Args): Outcome {
 }
 
 /** The backup contains everything that was acknowledged before this command. */
-async function start({ group, backups }: BackupCommandParts, client: Client, args: Args) {
+async function start(parts: BackupCommandParts, client: Client, args: Args) {
+  const { group, backups, securityLog } = parts;
   if (!backups.hasRoomFor(client)) return client.reply.error(tooManyBackups);
   if (!(await group.catchUp())) {
     return client.reply.error(refusalText('no-leader', group, { keys: noKeys }, args));
   }
   backups.begin(client);
+  securityLog.record('export-started', client, { by: 'backup' });
   client.reply.ok();
 }
 

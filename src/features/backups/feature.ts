@@ -22,7 +22,7 @@ export const backups: HttpFeature<BackupParts> = {
 };
 
 function create({ server, config, logger }: FeatureHost): BackupParts {
-  const { nodeId, group, sharedSettings, report, clock, table } = server;
+  const { nodeId, group, sharedSettings, report, clock } = server;
   const { dataDir, settings } = config;
   const backups = new Backups({ report, clock });
   const schedule = new BackupSchedule({
@@ -38,7 +38,7 @@ function create({ server, config, logger }: FeatureHost): BackupParts {
   return {
     schedule,
     transfers: backups,
-    subcommands: [backupCommand({ group, sharedSettings, table, backups })],
+    subcommands: [backupCommand({ ...server, backups })],
     info: [
       { section: 'Persistence', after: 'module_fork_last_cow_size', fields: () => info(server) },
     ],

@@ -20,7 +20,7 @@ export const exporting: Feature = {
     const { dataDir } = config;
     const editLog = new EditLog({ group, clock, peerRpc, listeners });
     return {
-      commands: new SyncCommands({ group, report, clock, table, listeners, dataDir }).commands,
+      commands: new SyncCommands({ ...server, dataDir }).commands,
       subcommands: [editsCommand({ group, report, table, editLog })],
       rpcHandlers: { 'hold-edits': () => void editLog.hold() },
       checks: [() => editLog.tick()],

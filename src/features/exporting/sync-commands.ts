@@ -11,6 +11,7 @@ import { openUnnamed } from '../../move/unnamed-file.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { SecurityLog } from '../../server/acl/security-log.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local, type Outcome } from '../../server/local-spec.js';
@@ -28,6 +29,7 @@ export interface SyncParts {
   readonly table: CommandTable;
   readonly listeners: KeyListeners;
   readonly dataDir: string;
+  readonly securityLog: SecurityLog;
 }
 
 const needsAllKeys =
@@ -118,6 +120,7 @@ export class SyncCommands {
       try {
         const { length, pieces } = await this.write(client, new KeySpool(file));
         isBegun = true;
+        this.parts.securityLog.record('export-started', client, { by: 'sync' });
         await this.send(client, Buffer.from(`$${length}\r\n`));
         for await (const piece of pieces) await this.send(client, piece);
         client.finish();

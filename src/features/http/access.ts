@@ -38,7 +38,8 @@ function isFromHere({ socket, headers }: IncomingMessage): boolean {
   return !isProxied && isLocalAddress(socket.remoteAddress);
 }
 
-type AccessParts = LoginParts & Pick<Server, 'connections' | 'group' | 'live' | 'settings'>;
+type AccessParts = LoginParts &
+  Pick<Server, 'connections' | 'group' | 'live' | 'securityLog' | 'settings'>;
 
 function onlyLocal(): HttpError {
   const text = 'only local requests are accepted while the default user has no password';
@@ -107,7 +108,10 @@ export class Access {
         return refuseForeignPage(request, allowedOrigin(this.server, request));
       }
       // The SDKs of Upstash require a token, so any token is accepted while there is no password.
-      if (!acl.defaultIsOpen) throw unknown('the token is not known');
+      if (!acl.defaultIsOpen) {
+        this.server.securityLog.recordFailedLogin(caller.client.address, null, 'token');
+        throw unknown('the token is not known');
+      }
     } else if (scheme !== undefined) throw unknown('Authorization can be Basic or Bearer');
     // Routes that are open to `anyone` are exempt, because any site may link to the console's page.
     // A link doesn't let the site read the page.

@@ -23,7 +23,7 @@ import type { ShardName } from '../shards/shard-name.js';
 import type { LeaderHold } from './leader-hold.js';
 import type { Reservations } from './reservations.js';
 
-interface CommandParts extends Pick<Server, 'group' | 'table'> {
+interface CommandParts extends Pick<Server, 'group' | 'securityLog' | 'table'> {
   readonly log: ShardLog;
   readonly shardName: ShardName;
   readonly transfers: Backups;
@@ -72,6 +72,7 @@ async function run(parts: CommandParts, client: Client, step: string) {
       return hold.hold(client);
     case 'fix':
       await reservations.fix(client);
+      parts.securityLog.record('export-started', client, { by: 'shard-backup' });
       return contentsOf(usable(log.known()));
     case 'release':
       return hold.release(client);

@@ -6,6 +6,7 @@ import type { User } from './user.js';
 
 export interface AclClient {
   readonly session: AclSession;
+  readonly address: string;
   /** The command that the client runs. */
   readonly lastSpec: SpecBase | null;
   readonly stall: string | null;

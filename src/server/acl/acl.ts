@@ -32,6 +32,7 @@ import { Logouts } from './logouts.js';
 import { hashPassword } from './passwords.js';
 import { digestOfRules, lastRulesSetting } from './repeated-rules.js';
 import type { Sender } from './script-rights.js';
+import type { SecurityLog } from './security-log.js';
 import type { CheckedSpec, Denial } from './selector.js';
 import { Tokens } from './tokens.js';
 import { isAboutPasswords, type Passwords, User } from './user.js';
@@ -72,6 +73,7 @@ export interface AclParts {
   readonly clock: Clock;
   readonly clients: ReadonlyMap<number, AclClient>;
   readonly table: { readonly all: readonly ListedCommand[] };
+  readonly securityLog: Pick<SecurityLog, 'recordFailedLogin'>;
   /** Describes a client for ACL LOG. */
   describe(client: AclClient): string;
   /** Ends all subscriptions of a client. */
@@ -289,6 +291,8 @@ export class Acl {
     if (this.loginGap !== null) return this.loginGap;
     if (isOpen) return 'needs-none';
     this.note(client, 'auth', args.text(0), name ?? 'default');
+    const known = this.find(name ?? 'default')?.name ?? null;
+    this.parts.securityLog.recordFailedLogin(client.address, known, 'password');
     return 'refused';
   }
 
@@ -519,16 +523,16 @@ export class Acl {
     ];
   }
 
-  /** Implements ACL DELUSER. `onCount` receives the number of users that existed. */
+  /** Implements ACL DELUSER. `onFound` receives the names of the users that existed. */
   deleteUsers(
     client: AclClient,
     args: Args,
     names: readonly string[],
-    onCount: (count: number) => void,
+    onFound: (names: readonly string[]) => void,
   ): Promise<AclOutcome> {
     return this.change(client, args, () => {
       const present = [...new Set(names)].filter((name) => this.users.has(name));
-      onCount(present.length);
+      onFound(present);
       const users = present
         .flatMap((name) => [settingOf(name), lastRulesSetting(name)])
         .filter((setting) => this.parts.sharedSettings.clusterSetting(setting) !== null)

@@ -22,6 +22,7 @@ import { hasSpaces } from '../acl/acl-fault.js';
 import type { AclLogEntry } from '../acl/acl-log.js';
 import { dryRunText } from '../acl/denials.js';
 import { randomPassword } from '../acl/passwords.js';
+import { rulesForLog, type SecurityLog } from '../acl/security-log.js';
 import type { Selector } from '../acl/selector.js';
 import { mergeSelectors } from '../acl/user.js';
 import type { Client } from '../clients/client.js';
@@ -36,6 +37,7 @@ export interface AclCommandParts {
   readonly clock: Clock;
   readonly table: CommandTable;
   readonly acl: Acl;
+  readonly securityLog: SecurityLog;
 }
 
 const shared = {
@@ -130,7 +132,7 @@ function readingCommands(parts: AclCommandParts): LocalSpec[] {
       { ...shared, summary: 'Returns the user of this connection.' },
       (client, _args, reply) => reply.text(client.session.user.name),
     ),
-    local('log', -2, logDescribed, (_client, args, reply) => aclLog(parts, args, reply)),
+    local('log', -2, logDescribed, (client, args, reply) => aclLog(parts, client, args, reply)),
   ];
 }
 
@@ -253,7 +255,11 @@ function setUser(parts: AclCommandParts, client: Client, args: Args, reply: Repl
   if ('open' in rules) {
     return reply.error(`ERR Unmatched parenthesis in acl selector starting at '${rules.open}'.`);
   }
-  const done = parts.acl.setUser(client, args, name, rules);
+  const done = parts.acl.setUser(client, args, name, rules).then((outcome) => {
+    const details = { target: name, rules: rulesForLog(rules) };
+    parts.securityLog.recordChange('user-changed', client, outcome, details);
+    return outcome;
+  });
   return answer(parts, client, args, done, (sink) => sink.ok());
 }
 
@@ -265,11 +271,17 @@ function deleteUsers(
 ): Outcome {
   const names = args.texts(2);
   if (names.includes('default')) return reply.error("ERR The 'default' user cannot be removed");
-  let deleted = 0;
-  const done = parts.acl.deleteUsers(client, args, names, (count) => {
-    deleted = count;
-  });
-  return answer(parts, client, args, done, (sink) => sink.integer(deleted));
+  let deleted: readonly string[] = [];
+  const done = parts.acl
+    .deleteUsers(client, args, names, (present) => {
+      deleted = present;
+    })
+    .then((outcome) => {
+      if (deleted.length === 0) return outcome;
+      parts.securityLog.recordChange('users-deleted', client, outcome, { targets: deleted });
+      return outcome;
+    });
+  return answer(parts, client, args, done, (sink) => sink.integer(deleted.length));
 }
 
 async function answer(
@@ -288,11 +300,12 @@ async function answer(
 /** The default number of entries, as in Redis. */
 const shownEntries = 10;
 
-function aclLog(parts: AclCommandParts, args: Args, reply: ReplySink): void {
+function aclLog(parts: AclCommandParts, client: Client, args: Args, reply: ReplySink): void {
   const denied = parts.acl.log;
   if (args.count > 3) return reply.error(wrongSubcommand('acl', args));
   if (args.count === 3 && args.is(2, 'RESET')) {
     denied.clear();
+    parts.securityLog.record('acl-log-reset', client);
     return reply.ok();
   }
   const count = args.count === 3 ? args.text(2) : String(shownEntries);

@@ -16,6 +16,7 @@ import {
 } from '../../settings/settings-access.js';
 import type { Acl } from '../acl/acl.js';
 import { isUncertain } from '../acl/acl-changes.js';
+import type { SecurityLog } from '../acl/security-log.js';
 import type { Client } from '../clients/client.js';
 import type { EditedSettings } from '../edited-settings.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -35,6 +36,7 @@ export interface ConfigCommandParts {
   readonly settings: SettingsAccess;
   readonly live: LiveSettings;
   readonly acl: Acl;
+  readonly securityLog: SecurityLog;
   readonly editedSettings: Pick<EditedSettings, 'forgetRemoved'>;
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
@@ -207,13 +209,13 @@ function change(
   if (password !== undefined) settings.set(password.name, password.before);
   parts.live.refresh();
   if (!changes.some(({ name }) => isShared(parts.settings, name)))
-    return succeed(parts, changes, reply);
+    return succeed(parts, client, changes, reply);
   if (client.session.queued === null) return share(parts, client, changes, args);
   // A transaction can't wait for the log, so it changes `notify-keyspace-events` on this node only.
   // That isn't allowed if shards share their settings, where OK must mean that all of them have it.
   const isLocal = (name: string) => name === keyEventsSetting && !parts.acl.reachesOtherShards;
   const other = changes.find(({ name }) => !isLocal(name) && isShared(parts.settings, name));
-  if (other === undefined) return succeed(parts, changes, reply);
+  if (other === undefined) return succeed(parts, client, changes, reply);
   revert(parts, changes);
   reply.error(
     failed(other.name, 'a setting that all nodes share cannot be changed in a transaction'),
@@ -263,8 +265,9 @@ async function share(
   // Take `notify-keyspace-events` from the log again, because our change may have failed, or
   // another client may have changed it since.
   if (values.has(keyEventsSetting)) adoptKeyEvents(parts);
-  if (outcome === null) succeed(parts, changes, client.reply);
-  else client.reply.error(changeRefusal(outcome, seenBy(client, group), args));
+  if (outcome === null) return succeed(parts, client, changes, client.reply);
+  parts.securityLog.recordSettings(client, outcome, changes);
+  client.reply.error(changeRefusal(outcome, seenBy(client, group), args));
 }
 
 function maxmemoryError(
@@ -287,11 +290,13 @@ function keepPrefixesError(
 }
 
 function succeed(
-  { settings }: ConfigCommandParts,
+  { settings, securityLog }: ConfigCommandParts,
+  client: Client,
   changes: readonly Change[],
   reply: ReplySink,
 ): void {
   for (const { name, value } of changes) settings.remark(name, value);
+  securityLog.recordSettings(client, null, changes);
   reply.ok();
 }
 

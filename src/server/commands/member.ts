@@ -14,12 +14,14 @@ import { refusalText } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import { type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { SecurityLog } from '../acl/security-log.js';
 import type { Client } from '../clients/client.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 
 export interface MemberCommandParts {
   readonly group: Group;
   readonly membership: Membership;
+  readonly securityLog: SecurityLog;
 }
 
 const admin = {
@@ -55,15 +57,23 @@ function member(parts: MemberCommandParts, client: Client, args: Args, reply: Re
   const id = word(args, 3);
   const address = word(args, 4);
   if (what === 'list' && args.count === 3) return list(parts, client, args, reply);
+  const change = async (outcome: Promise<MemberOutcome>) => {
+    const result = await outcome;
+    if (result.kind === 'done') {
+      const details = { change: what, member: id, ...(address !== '' && { address }) };
+      parts.securityLog.record('members-changed', client, details);
+    }
+    return result;
+  };
   const kind = args.count === 5 ? 'voter' : args.count === 6 ? kindNamed(args) : null;
   if (what === 'add' && kind !== null) {
-    return answer(parts, client, args, membership.add(id, address, kind));
+    return answer(parts, client, args, change(membership.add(id, address, kind)));
   }
   if (what === 'promote' && args.count === 4) {
-    return answer(parts, client, args, membership.promote(id));
+    return answer(parts, client, args, change(membership.promote(id)));
   }
   if (what === 'remove' && args.count === 4) {
-    return answer(parts, client, args, membership.remove(id));
+    return answer(parts, client, args, change(membership.remove(id)));
   }
   return reply.error('ERR syntax error. Try TGCACHE HELP.');
 }

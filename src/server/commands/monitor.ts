@@ -1,12 +1,14 @@
 /** MONITOR, which streams all commands that clients send to this node. */
+import type { SecurityLog } from '../acl/security-log.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import type { Monitors } from '../pushes/monitors.js';
 
 export interface MonitorCommandParts {
   readonly monitors: Monitors;
+  readonly securityLog: SecurityLog;
 }
 
-export function monitorCommands({ monitors }: MonitorCommandParts): LocalSpec[] {
+export function monitorCommands({ monitors, securityLog }: MonitorCommandParts): LocalSpec[] {
   const described = {
     group: 'server',
     acl: ['admin', 'slow', 'dangerous'],
@@ -19,6 +21,7 @@ export function monitorCommands({ monitors }: MonitorCommandParts): LocalSpec[] 
     local('monitor', 1, described, (client, _args, reply) => {
       reply.ok();
       monitors.add(client);
+      securityLog.record('monitor-started', client);
     }),
   ];
 }

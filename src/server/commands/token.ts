@@ -8,6 +8,7 @@ import type { Args } from '../../resp/args.js';
 import { fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Acl } from '../acl/acl.js';
+import type { SecurityLog } from '../acl/security-log.js';
 import type { Client } from '../clients/client.js';
 import type { CommandTable } from '../command-table.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -17,6 +18,7 @@ export interface TokenCommandParts {
   readonly clock: Clock;
   readonly table: CommandTable;
   readonly acl: Acl;
+  readonly securityLog: SecurityLog;
 }
 
 export function tokenCommands(parts: TokenCommandParts): readonly LocalSpec[] {
@@ -66,6 +68,8 @@ async function create(parts: TokenCommandParts, client: Client, args: Args): Pro
     made = created.token;
     return created.pairs;
   });
+  const details = { target: user, token: made.split('_', 1)[0] };
+  parts.securityLog.recordChange('token-created', client, outcome, details);
   if (outcome === null) client.reply.text(made);
   else client.reply.error(changeRefusal(outcome, seenBy(client, group), args));
 }
@@ -73,6 +77,7 @@ async function create(parts: TokenCommandParts, client: Client, args: Args): Pro
 async function revoke(parts: TokenCommandParts, client: Client, args: Args): Promise<void> {
   const { acl, group } = parts;
   let revoked = 0;
+  let details = {};
   const outcome = await acl.change(client, args, () => {
     const existing = acl.tokens.all.find(({ id }) => id === args.text(3));
     const isOwn = existing === undefined || existing.user === client.user.name;
@@ -80,8 +85,10 @@ async function revoke(parts: TokenCommandParts, client: Client, args: Args): Pro
     if (error !== null) return { error };
     const pairs = acl.tokens.revoke(args.text(3));
     revoked = pairs.length;
+    details = { target: existing?.user, token: existing?.id };
     return pairs;
   });
+  if (revoked > 0) parts.securityLog.recordChange('token-revoked', client, outcome, details);
   if (outcome === null) client.reply.integer(revoked);
   else client.reply.error(changeRefusal(outcome, seenBy(client, group), args));
 }

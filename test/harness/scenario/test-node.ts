@@ -142,7 +142,8 @@ export abstract class TestNode {
       onLine(this.log.at(-1)!);
     };
     const levels = ['trace', 'debug', 'info', 'warn', 'error'];
-    return Object.fromEntries(levels.map((level) => [level, at(level)])) as unknown as Logger;
+    const methods = Object.fromEntries(levels.map((level) => [level, at(level)]));
+    return { ...methods, child: () => methods } as unknown as Logger;
   }
 }
 

@@ -515,6 +515,7 @@ const silent = ({ scheduler, expectsMismatch }: SimNodeOptions) =>
       if (text === faultLogText) scheduler.fail(new Error(fields.error));
     },
     debug: quiet,
+    child: () => ({ info: quiet }),
   }) as unknown as Logger;
 
 /**

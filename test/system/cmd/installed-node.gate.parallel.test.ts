@@ -33,6 +33,28 @@ it('uses the node and its password, unless the operator names a directory or a l
   expect(await errorOf('TGCACHE_REQUIREPASS=other tgcache-node member list')).toMatch(/password/);
 });
 
+it('hides a backup that the shell has created readable by everyone', async () => {
+  const modeWith = (umask: string) =>
+    machine.run(`umask ${umask}; tgcache-node backup create - >${umask}; stat -c %a ${umask}`);
+  expect([await modeWith('022'), await modeWith('027')]).toEqual(['600', '640']);
+});
+
+it('logs each way of downloading all keys, whatever the log level', async () => {
+  await machine.run(`export REDISCLI_AUTH=hush-password
+    redis-cli -e -h 10.0.0.1 -p 7001 config set loglevel nothing
+    redis-cli -h 10.0.0.1 -p 7001 --rdb all.rdb
+    tgcache-node shard enable a
+    tgcache-node shard backup all`);
+  const lines = box.read('machine1/node.log').match(/^.*"security".*/gm)!;
+  const started = (by: string) => ({ security: 'export-started', user: 'default', by });
+  expect(lines.slice(-4).map((line) => JSON.parse(line))).toMatchObject([
+    started('backup'),
+    { security: 'settings-changed', settings: { loglevel: 'nothing' } },
+    started('sync'),
+    started('shard-backup'),
+  ]);
+});
+
 it.each(['add 10.0.0.9:7001', 'repair --via 10.0.0.9:7001'])(
   "doesn't take the password to another cluster in 'shard %s'",
   async (words) => {

@@ -60,8 +60,15 @@ async function tryAt(
       `UNCERTAIN ${leader.id} has not answered: the change may or may not take effect`,
     );
   }
-  if (outcome.kind === 'done') return null;
-  return outcome.kind === 'error' ? errorOfReply(new Error(outcome.text)) : noLeader;
+  if (outcome.kind === 'error') return errorOfReply(new Error(outcome.text));
+  if (outcome.kind !== 'done') return noLeader;
+  // The leader doesn't know the client's address, so this node logs the change.
+  if (order.what !== 'transfer') {
+    const address = order.what === 'add' && { address: order.address };
+    const details = { change: order.what, member: order.id, ...address };
+    server.securityLog.record('members-changed', caller.client, details);
+  }
+  return null;
 }
 
 const noLeader = busy('no leader is known');

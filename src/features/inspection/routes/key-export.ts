@@ -218,6 +218,7 @@ async function exportKeys(exchange: Exchange<ScanParts>): Promise<void> {
     { permittedCommand: 'get' },
   );
   if (request.method === 'HEAD') return sendNoContent(response);
+  server.securityLog.record('export-started', caller.client, { by: 'http' });
   while (!scan.isWhole) {
     if (!(await parts.keyScans.schedule(scan, () => request.socket.destroyed))) return;
     // Delay the headers until the first lines are ready, so that we can still respond with an
