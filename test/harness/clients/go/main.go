@@ -129,6 +129,10 @@ func main() {
 		workOnJobs()
 		return
 	}
+	if os.Args[2] == "verified" {
+		useVerified()
+		return
+	}
 	run := connect(os.Args[2], os.Args[3:])
 	lines := bufio.NewScanner(os.Stdin)
 	answers := json.NewEncoder(os.Stdout)
