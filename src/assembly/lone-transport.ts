@@ -1,4 +1,4 @@
-/** Creates a peer transport for a stopped node, so that `recover` and `setup` can contact its peers. */
+/** Creates a peer transport with which `recover` and `setup` contact a node's peers. */
 import type { LoneTransport } from '../admin/restore/living-members.js';
 import type { Logger } from '../log.js';
 import { SystemClock } from '../node/time/system-clock.js';

@@ -146,7 +146,7 @@ export const nodeOptions = [
   {
     name: 'from-setup',
     value: 'yes|no',
-    doc: 'written by setup: an empty node only founds a cluster when setup permits it, and only joins one with the same protection',
+    doc: 'written by setup; an empty node then only founds a cluster if setup permits it',
     isFlag: true,
     mayBeEmpty: true,
   },

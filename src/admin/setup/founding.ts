@@ -1,4 +1,4 @@
-/** Decides whether this machine may found a cluster, and leaves its node the permit or the backup. */
+/** Decides whether this machine may found a cluster, and leaves its node a permit or a backup. */
 import * as fs from 'node:fs';
 import type { NodeConfig } from '../../settings/node-config.js';
 import { replaceFile } from '../../settings/replace-file.js';

@@ -233,7 +233,8 @@ export class FreshSetup {
     if (isNameOfNode(names, id, settings.get('tls-peer-names'))) return;
     throw refusal(
       `the other nodes wouldn't accept ${cert} for ${id}. Add the URI tgcache://node/${id} to ` +
-        "it, or pass a name that only this cluster's certificates have with --set tls-peer-names=NAME",
+        "it, or choose a name that only this cluster's certificates have, with " +
+        '--set tls-peer-names=NAME',
     );
   }
 
@@ -248,8 +249,8 @@ export class FreshSetup {
     // Otherwise, a typo in the list would turn a machine that the cluster waits for into a spare.
     if (identity.isSpare && !members.some(({ hello }) => isInCluster(hello))) {
       throw new CommandError(
-        `nothing was changed. This machine (${identity.host}) isn't among ${hosts.join(', ')}, so ` +
-          "it can only join as a spare, but that cluster doesn't answer or hasn't formed yet",
+        `nothing was changed. This machine (${identity.host}) isn't among ${hosts.join(', ')}, ` +
+          "so it can only join as a spare, but that cluster doesn't answer or hasn't formed yet",
       );
     }
     if (!this.isFounder) return { founding: null, password, settings };

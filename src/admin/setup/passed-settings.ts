@@ -1,4 +1,4 @@
-/** Checks the settings of `setup --set`, and chooses those that the token passes to other machines. */
+/** Checks the settings of `setup --set`, and chooses those that the token passes on. */
 import type { NodeConfig } from '../../settings/node-config.js';
 import { type Given, isSecret, Settings } from '../../settings/settings.js';
 import { settingsTable } from '../../settings/settings-table.js';

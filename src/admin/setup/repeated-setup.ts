@@ -1,6 +1,6 @@
 /**
  * Runs `setup` on a machine that already has a node.yaml. By default, that only finishes an
- * interrupted run. It can also add a name, replace the secrets, or let an empty node found a cluster.
+ * interrupted run. It can also add a name, replace the secrets, or found a cluster again.
  */
 import { existsSync } from 'node:fs';
 import { MiB } from '../../limits.js';

@@ -74,5 +74,5 @@ async function betterProtection(
   const login = { password: '', tls: tlsOf(cacert === '' ? { tls: true } : { cacert }) };
   const nodes = await machine.statusOf([readHostPort(clientTlsAddress)!], login);
   if (!nodes.some((node) => node.refusal?.includes(requiresCertificate))) return null;
-  return `${requiresCertificate}, but this one wouldn't. ${currentToken}`;
+  return `requires a client certificate, but this one wouldn't. ${currentToken}`;
 }

@@ -59,7 +59,8 @@ export function diskWarnings(
       ? []
       : [
           `Warning: once the cache is full, ${what} need up to ${sizeText(neededBytes)} of disk ` +
-            `space, but only ${sizeText(disk.freeBytes)} are free. Add space, or lower memory-limit.`,
+            `space, but only ${sizeText(disk.freeBytes)} are free. Add space, or lower ` +
+            'memory-limit.',
         ];
   const { data, backups } = disks;
   if (data.device === backups.device) {

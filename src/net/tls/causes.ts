@@ -2,8 +2,8 @@
 import type { TLSSocket } from 'node:tls';
 import { hasPeerCertificate } from './peer-certificate.js';
 
-/** Ends both sides' explanations of a missing certificate. */
-export const requiresCertificate = 'requires a client certificate';
+/** `setup` recognizes this refusal of a running node. */
+export const requiresCertificate = 'this port requires a client certificate';
 const untrusted = 'the client certificate was not issued by a CA that this node trusts';
 
 const certificateProblems: ReadonlyMap<string, string> = new Map([
@@ -25,7 +25,7 @@ const certificateProblems: ReadonlyMap<string, string> = new Map([
 export function certificateProblem(socket: TLSSocket, isRequired: boolean): string | null {
   if (socket.authorized) return null;
   if (!hasPeerCertificate(socket)) {
-    return isRequired ? `this port ${requiresCertificate}` : null;
+    return isRequired ? requiresCertificate : null;
   }
   const code = String(socket.authorizationError);
   return certificateProblems.get(code) ?? `the client certificate is not accepted: ${code}`;
@@ -61,7 +61,7 @@ export function handshakeProblem({ code = '', message }: NodeJS.ErrnoException):
  */
 const serverProblems: readonly (readonly [RegExp, string])[] = [
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/, 'the server does not use TLS at this port'],
-  [/ALERT_CERTIFICATE_REQUIRED/, `the server ${requiresCertificate}`],
+  [/ALERT_CERTIFICATE_REQUIRED/, 'the server requires a client certificate'],
   [
     /ALERT_(UNKNOWN_CA|BAD_CERTIFICATE|(UNSUPPORTED_)?CERTIFICATE)/,
     'the server does not accept the client certificate',

@@ -20,8 +20,8 @@ const newToken = async (request: SetupRequest = {}) =>
   (await new FakeMachine().setup.run({ hosts, ...request })).token;
 
 function backupOn(machine: FakeMachine): string {
-  machine.write('/home/old.backup', 'the keys');
-  return machine.paths.of('/home/old.backup');
+  machine.write('/srv/old.backup', 'the keys');
+  return machine.paths.of('/srv/old.backup');
 }
 
 describe('the permit for an empty cluster', () => {
@@ -54,7 +54,7 @@ describe('the permit for an empty cluster', () => {
     },
   );
 
-  it("is left for another shard, which shares the secrets and the CA but not the shard's name", async () => {
+  it('is left for another shard, which shares the secrets and the CA but not the name', async () => {
     const old = await newToken({ settings: { 'shard-name': 'a', maxkeys: '5' } });
     const machine = new FakeMachine('10.0.1.1');
     machine.greetings = { '10.0.0.1': member() };

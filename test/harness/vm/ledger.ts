@@ -9,6 +9,7 @@ export interface Server {
   readonly host: string;
   readonly port: number;
   readonly password: string;
+  readonly tls?: { readonly ca: string };
 }
 
 export interface LedgerOptions {

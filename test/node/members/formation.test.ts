@@ -46,6 +46,14 @@ describe('Formation', () => {
     expect(formation.hear(hello('n2', 'b'))).toEqual({ kind: 'wait', missing: ['n3'] });
   });
 
+  it('leaves founding to another member if it lacks a permit, and then follows that one', () => {
+    const formation = new Formation({ id: 'n1', incarnation: 'a', lacksPermit: true }, initial);
+    formation.hear(hello('n2', 'b'));
+    expect(formation.hear(hello('n3', 'c'))).toEqual({ kind: 'await-founder' });
+    const cluster = formed({ n1: 'a', n2: 'b', n3: 'c' });
+    expect(formation.hear(hello('n3', 'c', cluster))).toEqual({ kind: 'bootstrap', ...cluster });
+  });
+
   it('gives the same configuration and cluster id on every node', () => {
     const incarnations = { n1: 'a', n2: 'b', n3: 'c' };
     const verdicts = initial.map(({ id }) => {

@@ -9,7 +9,11 @@ import { FakeClock } from '../fake-clock.js';
 
 const alive = new Set<string>();
 
-function peerManager(options: Record<string, string>, core: RaftCore | null = null) {
+function peerManager(
+  options: Record<string, string>,
+  core: RaftCore | null = null,
+  clusterId: string | null = 'cluster-1',
+) {
   const given = Object.entries({ id: 'n1', 'data-dir': 'd', ...options });
   const seen: string[][] = [];
   const peerLists: (readonly PeerAddresses[])[] = [];
@@ -19,7 +23,7 @@ function peerManager(options: Record<string, string>, core: RaftCore | null = nu
     config: nodeConfig(given.map(([name, value]) => ({ name, value, from: 'test' }))),
     identity: () => ({
       nodeId: 'n1',
-      clusterId: 'cluster-1',
+      clusterId,
       incarnation: 'n1-1',
       term: 0,
       votedFor: null,
@@ -45,6 +49,18 @@ function coreOf(configuration: Parameters<typeof configurationOf>[0], commit = 1
 }
 
 describe('PeerManager', () => {
+  it('keeps an empty plaintext node from setup out of a cluster that requires TLS', () => {
+    const plain = { ...helloOf('n2'), clusterId: 'cluster-1', level: 2 };
+    const tlsOnly = { ...plain, clientTlsAddress: plain.clientAddress };
+    const fromSetup = { 'from-setup': 'yes' };
+    const { made: empty } = peerManager(fromSetup, null, null);
+    expect(empty.refusal(tlsOnly)).toContain('n1 would serve clients in plain text');
+    expect(empty.refusal(plain)).toBeNull();
+    // A member may just be the last one to switch to TLS.
+    expect(peerManager(fromSetup).made.refusal(tlsOnly)).toBeNull();
+    expect(peerManager({}, null, null).made.refusal(tlsOnly)).toBeNull();
+  });
+
   it('follows --initial-cluster only until the log names members', () => {
     const initial = { 'initial-cluster': 'n1=h:1,n2=h:2,n3=h:3' };
     const fresh = peerManager(initial);
