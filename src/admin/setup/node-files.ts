@@ -49,9 +49,10 @@ export const peerOf = (host: string) => formatHostPort(peerAddress(host));
 const membersOf = (hosts: readonly string[]) =>
   hosts.map((host, at) => `${memberId(at)}=${peerOf(host)}`);
 
-/** YAML would read an IPv6 address in brackets as a list. */
+/** YAML would read an IPv6 address in brackets as a list, and `page:` as a name. */
 function settingLine(name: string, value: string): string {
-  return `${name}: ${/^[\w/][\w/.:=,-]*$/.test(value) ? value : JSON.stringify(value)}`;
+  const isPlain = /^[\w/][\w/.:=,-]*$/.test(value) && !value.endsWith(':');
+  return `${name}: ${isPlain ? value : JSON.stringify(value)}`;
 }
 
 /** Returns the settings that make every port require TLS, without client certificates. */

@@ -220,6 +220,15 @@ describe('--set', () => {
     expect((await first.setup.run({ hosts, settings })).token).toEqual(token);
   });
 
+  it.each(['page:', 'null', '007', '$& $1', 'é"\\', '', 'a\nspare: yes'])(
+    'keeps the text %j',
+    async (text) => {
+      const settings = { 'evict-prefixes': text };
+      const { machine } = await firstMachine({ settings, isPlain: true });
+      expect(machine.config.settings.requested('evict-prefixes')).toBe(text);
+    },
+  );
+
   it.each([
     ['requirepass=hush', 'is a secret'],
     ['memory-limit=1gb', 'use --memory'],
