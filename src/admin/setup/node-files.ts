@@ -49,9 +49,9 @@ export const peerOf = (host: string) => formatHostPort(peerAddress(host));
 const membersOf = (hosts: readonly string[]) =>
   hosts.map((host, at) => `${memberId(at)}=${peerOf(host)}`);
 
-/** YAML would read an IPv6 address in brackets as a list, and `page:` as a name. */
+/** YAML would misread an IPv6 address in brackets, `page:` and `null`. */
 function settingLine(name: string, value: string): string {
-  const isPlain = /^[\w/][\w/.:=,-]*$/.test(value) && !value.endsWith(':');
+  const isPlain = /^[\w/][\w/.:=,-]*$/.test(value) && !/:$|^null$/i.test(value);
   return `${name}: ${isPlain ? value : JSON.stringify(value)}`;
 }
 
