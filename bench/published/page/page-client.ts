@@ -1,6 +1,5 @@
 /** Replays the commands of one WordPress page, with a client that costs almost nothing. */
-import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 
 export const password = 'secret';
 export const pageKeys = Array.from({ length: 33 }, (_, at) => `wp:${at}`);
@@ -8,10 +7,12 @@ export const pageKeys = Array.from({ length: 33 }, (_, at) => `wp:${at}`);
 /** Latencies in milliseconds. */
 export type PageTimes = Readonly<Record<'connect' | 'info' | 'gets' | 'page', number>>;
 
+export const dialPage = (port: number): Socket =>
+  connect({ port, host: '127.0.0.1', noDelay: true });
+
 /** The client sends one command at a time, whose reply must be a line or a string. */
-export async function logIn(port: number) {
-  const socket = connect({ port, host: '127.0.0.1', noDelay: true }).setEncoding('latin1');
-  await once(socket, 'connect');
+export async function logIn(socket: Socket, login: readonly string[] = ['AUTH', password]) {
+  socket.setEncoding('latin1');
   let text = '';
   let pending: { resolve(): void; reject(error: Error): void };
   socket.on('error', (error) => pending.reject(error));
@@ -29,14 +30,14 @@ export async function logIn(port: number) {
       const parts = words.map((word) => `$${word.length}\r\n${word}\r\n`);
       socket.write(`*${words.length}\r\n${parts.join('')}`);
     });
-  await send('AUTH', password);
+  await send(...login);
   await send('SELECT', '3');
   return { send, close: () => void socket.end() };
 }
 
-export async function renderPage(port: number): Promise<PageTimes> {
+export async function renderPage(dial: () => Socket, login?: string[]): Promise<PageTimes> {
   const begun = performance.now();
-  const client = await logIn(port);
+  const client = await logIn(dial(), login);
   const connected = performance.now();
   await client.send('INFO');
   const informed = performance.now();

@@ -6,7 +6,7 @@ import { startCluster } from '../../lib/peers/cluster.js';
 import { ask, type Peer, until } from '../../lib/peers/peer.js';
 import { noPersistence, preferRedis8, startRedis, versionOf } from '../../lib/peers/redis.js';
 import { takeTurns } from '../../lib/results/turns.js';
-import { logIn, type PageTimes, pageKeys, password, renderPage } from './page-client.js';
+import { dialPage, logIn, type PageTimes, pageKeys, password, renderPage } from './page-client.js';
 
 interface PageOptions {
   readonly rounds: number;
@@ -29,16 +29,16 @@ async function startFollower(consistency: string, { dist }: PageOptions): Promis
 
 async function warmUp(port: number): Promise<void> {
   await ask(port, `CONFIG SET requirepass ${password}`);
-  const client = await logIn(port);
+  const client = await logIn(dialPage(port));
   for (const key of pageKeys) await client.send('SET', key, 'x'.repeat(500));
   client.close();
-  for (let page = 0; page < warmUpPages; page++) await renderPage(port);
+  for (let page = 0; page < warmUpPages; page++) await renderPage(() => dialPage(port));
 }
 
 async function runRound({ ports }: Peer): Promise<PageTimes[]> {
   const times: PageTimes[] = [];
   while (times.length < pagesPerRound) {
-    times.push(await renderPage(ports[0]!));
+    times.push(await renderPage(() => dialPage(ports[0]!)));
     await sleep(pauseMs);
   }
   return times;
@@ -55,7 +55,7 @@ export async function benchPage(options: PageOptions): Promise<void> {
   const idle = [];
   for (const { ports } of peers) {
     await warmUp(ports[0]!);
-    for (let count = 0; count < options.idle; count++) idle.push(await logIn(ports[0]!));
+    for (let count = 0; count < options.idle; count++) idle.push(await logIn(dialPage(ports[0]!)));
   }
   const results = await takeTurns(peers, options.rounds, runRound);
   for (const client of idle) client.close();
