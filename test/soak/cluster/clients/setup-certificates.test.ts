@@ -134,7 +134,9 @@ from celery.contrib.testing.worker import start_worker
 url = os.environ["URL"]
 app = Celery(broker=${optionsOf('Celery')}, backend=${optionsOf('Celery')})
 app.conf.worker_redirect_stdouts = False
-greet = app.task(name="greet")(lambda: "hello")
+@app.task
+def greet():
+    return "hello"
 app.connection().connect()
 with start_worker(app, perform_ping_check=False):
     reply = greet.delay().get(timeout=60)

@@ -39,9 +39,9 @@ beforeEach(async () => {
 });
 afterEach(() => box.close());
 
-async function setUp(): Promise<void> {
+async function setUp(flags = ''): Promise<void> {
   const [first, ...others] = machines;
-  const token = await first!.run('tgcache-node setup --memory 512mb 10.0.0.{1,2,3}');
+  const token = await first!.run(`tgcache-node setup --memory 512mb ${flags} 10.0.0.{1,2,3}`);
   for (const machine of others) {
     await machine.run('tgcache-node setup --memory 512mb --token', { TGCACHE_SETUP_TOKEN: token });
   }
@@ -87,7 +87,7 @@ it("upgrades the last release's cluster from all machines at once, under load", 
   expect(JSON.parse(await box.until('grep . result'))).toEqual({ errors: [], surplus: 0 });
 }, 300_000);
 
-it('applies an edit to a new cluster, and touches nothing if the edit is invalid', async () => {
+it('applies an edit to a cluster with TLS, and touches nothing if the edit is invalid', async () => {
   await setUp();
   const [first] = machines;
   const before = pids();
@@ -107,4 +107,22 @@ it('applies an edit to a new cluster, and touches nothing if the edit is invalid
 
   await first!.run('systemctl stop tgcache');
   expect(await first!.run(`${restart} 2>&1`)).toMatch(/which is down.*n1 is ready/s);
+}, 300_000);
+
+it('moves a plain cluster to TLS in the two rounds that the manual describes', async () => {
+  await setUp('--no-tls');
+  await box.run('tgcache-node certs n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3');
+  const round = (editOf: (machine: Machine) => string) =>
+    Promise.all(machines.map((machine) => machine.run(`${editOf(machine)}\n${restart}`)));
+  await round(
+    ({ number }) => `printf '%s\\n' 'tls-port: 7002' 'tls-replication: optional' \\
+      "tls-ca-cert-file: $PWD/tls/ca.crt" "tls-cert-file: $PWD/tls/n${number}.crt" \\
+      "tls-key-file: $PWD/tls/n${number}.key" >> /etc/tgcache/node.yaml`,
+  );
+  await round(
+    () => `sed -i 's/^tls-replication.*/tls-replication: yes\\nhttp-tls: yes/
+      /^client-listen/s/:7001/:0/' /etc/tgcache/node.yaml`,
+  );
+  expect(events().slice(3)).toEqual([...inTurns, ...inTurns]);
+  expect(await machines[0]!.run('tgcache-node cluster status')).toContain('10.0.0.3:7002');
 }, 300_000);
