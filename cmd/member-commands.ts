@@ -3,8 +3,8 @@
  * running cluster.
  */
 import { type Command, Option } from 'commander';
+import type { MemberRow } from '../src/admin/client/member-rows.js';
 import { CommandError } from '../src/admin/command-error.js';
-import type { MemberRow } from '../src/admin/members/member-rows.js';
 import { changeMembers, listMembers } from '../src/admin/members/members.js';
 import { parseMember } from '../src/settings/node-config.js';
 import { type JsonOptions, nodesOf, withNodesAndJson } from './connection-options.js';

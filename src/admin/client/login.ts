@@ -21,8 +21,8 @@ export interface Login {
 }
 
 /**
- * Returns whether the login may only go to members that the cluster is connected to. A lost member's
- * address may have been given to another machine, and without TLS, nothing would reveal that.
+ * Returns whether the login may only go to members that the cluster is connected to. Another
+ * machine may have a lost member's address, and without TLS, nothing would reveal that.
  */
 export function avoidsLostMembers({ isInstalled = false, tls }: Login): boolean {
   return isInstalled && !tls;

@@ -8,10 +8,10 @@ import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { defaultClientPort, httpPortOffset } from '../../settings/node-config.js';
 import { CommandError } from '../command-error.js';
-import { memberRowsAt } from '../members/member-rows.js';
 import { ask, converse } from './ask.js';
 import { parseInfo } from './info.js';
 import { avoidsLostMembers, type Login } from './login.js';
+import { memberRowsAt } from './member-rows.js';
 import { askProgress } from './starting-progress.js';
 import { TlsError } from './tls-options.js';
 

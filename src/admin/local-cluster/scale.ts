@@ -7,9 +7,9 @@
 import { existsSync } from 'node:fs';
 import { httpPortOffset, peerPortOffset } from '../../settings/node-config.js';
 import { askLeader } from '../client/leader-client.js';
+import { memberRows } from '../client/member-rows.js';
 import { errorForPeople } from '../client/refusals.js';
 import { CommandError } from '../command-error.js';
-import { memberRows } from '../members/member-rows.js';
 import { allNodeLocations, type ClusterFile, type NodeLocation, nodesMax } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { freeHttpPort, refuseUsedPorts } from './local-ports.js';

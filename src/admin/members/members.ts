@@ -2,8 +2,8 @@
 
 import { parseInfo } from '../client/info.js';
 import { askLeader, failure, type LeaderRequest, leaderRequest } from '../client/leader-client.js';
+import { type MemberRow, memberRows, memberRowsAt } from '../client/member-rows.js';
 import type { NodeFinder } from '../client/nodes.js';
-import { type MemberRow, memberRows, memberRowsAt } from './member-rows.js';
 
 /** Only retry briefly, because the list is useful even without a leader. */
 const listMs = 3000;

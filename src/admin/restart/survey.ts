@@ -1,8 +1,8 @@
 /** Finds out which members are ready, as far as this machine and its node can tell. */
 import type { HostPort } from '../../net/host-port.js';
 import type { Login } from '../client/login.js';
+import { type MemberRow, memberRowsAt } from '../client/member-rows.js';
 import { clusterStatus, type NodeStatus, statusOfMembers } from '../client/status.js';
-import { type MemberRow, memberRowsAt } from '../members/member-rows.js';
 
 const answerMs = 2500;
 

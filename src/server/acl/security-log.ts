@@ -1,6 +1,6 @@
 /**
- * Logs who has changed access to the cluster, who has downloaded its keys, and who has failed to log
- * in. Every line has the field `security`, by which a log collector can select it.
+ * Logs who has changed access to the cluster, who has downloaded its keys, and who has failed to
+ * log in. Every line has the field `security`, by which a log collector can select it.
  */
 import type { Clock } from '../../ports.js';
 import { secretSettings } from '../../settings/settings-access.js';

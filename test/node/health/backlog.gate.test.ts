@@ -1,6 +1,6 @@
 /** Nodes that have stored their log, but have yet to apply it. */
 import { describe, expect, it } from 'vitest';
-import { memberRows } from '../../../src/admin/members/member-rows.js';
+import { memberRows } from '../../../src/admin/client/member-rows.js';
 import { now, pass, scenario, startCluster, until } from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
 import { keepPausing } from '../../harness/sim/liveness/ailments.js';

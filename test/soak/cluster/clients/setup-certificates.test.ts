@@ -1,4 +1,4 @@
-/** Stock clients and frameworks connect to a cluster from `setup`, with only its CA and password. */
+/** Stock clients and frameworks connect to a cluster from `setup`, with its CA and password. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { install } from '../../../harness/clients/queues/install.js';
@@ -99,7 +99,7 @@ describe("the manual's options", () => {
   async function expectHello(command: string, file: string, code: string): Promise<void> {
     box.write('template', code);
     const script = `export URL=rediss://:$PASSWORD@$HOST:7001
-      sed "s|/path/to/ca.crt|$CA_FILE|" template >${file}
+      sed "s|/path/to/ca.crt|$CA_FILE|g" template >${file}
       ${command} ${file}`;
     for (const HOST of [address, sharedName]) {
       expect(await application.run(script, { ...env, HOST })).toBe('hello');
@@ -167,7 +167,8 @@ puts cache.read('rails')`,
 error_reporting(E_ALL & ~E_DEPRECATED);
 require 'Illuminate/Redis/autoload.php';
 $url = getenv('URL');
-$redis = new Illuminate\\Redis\\RedisManager(null, 'phpredis', ['default' => [${optionsOf('Laravel')}]]);
+$connections = ['default' => [${optionsOf('Laravel')}]];
+$redis = new Illuminate\\Redis\\RedisManager(null, 'phpredis', $connections);
 $redis->set('laravel', 'hello');
 echo $redis->get('laravel');`,
     );

@@ -75,7 +75,9 @@ it("upgrades the last release's cluster from all machines at once, under load", 
   await box.until('ls loaded');
   const levels = () =>
     box.run(`. machine1/etc/tgcache/secrets; export REDISCLI_AUTH=$TGCACHE_REQUIREPASS
-      for host in 10.0.0.{1,2,3}; do redis-cli -h $host -p 7001 info raft | grep -Po '^level:\\K\\d+'; done`);
+      for host in 10.0.0.{1,2,3}; do
+        redis-cli -h $host -p 7001 info raft | grep -Po '^level:\\K\\d+'
+      done`);
   const thrice = (level: number) => [level, level, level].join('\n');
   expect(await levels()).toBe(thrice(lastRelease.level));
 
@@ -87,15 +89,14 @@ it("upgrades the last release's cluster from all machines at once, under load", 
   expect(JSON.parse(await box.until('grep . result'))).toEqual({ errors: [], surplus: 0 });
 }, 300_000);
 
-it('applies an edit to a cluster with TLS, and touches nothing if the edit is invalid', async () => {
+it('applies an edit to a cluster with TLS, but not an invalid one', async () => {
   await setUp();
   const [first] = machines;
   const before = pids();
-  for (const line of ['maxclients: many', 'tls-ca-cert-dir: /none\\ntls-replication: yes']) {
+  for (const line of ['maxclients: many', 'tls-ca-cert-dir: /none']) {
     const { code, stderr } = await first!.attempt(`cp /etc/tgcache/node.yaml saved
       trap 'cp saved /etc/tgcache/node.yaml' EXIT
-      sed -i '/^tls-replication/d' /etc/tgcache/node.yaml
-      printf '${line}\\n' >> /etc/tgcache/node.yaml
+      echo '${line}' >> /etc/tgcache/node.yaml
       ${restart}`);
     expect([code, stderr]).toEqual([2, expect.stringMatching(/maxclients|tls-/)]);
   }

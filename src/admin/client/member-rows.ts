@@ -1,7 +1,7 @@
 /** The members of a cluster, as `TGCACHE MEMBER LIST` returns them. */
 import type { HostPort } from '../../net/host-port.js';
-import { ask } from '../client/ask.js';
-import type { Login } from '../client/login.js';
+import { ask } from './ask.js';
+import type { Login } from './login.js';
 
 export interface MemberRow {
   readonly id: string;
