@@ -195,7 +195,8 @@ async function firstStatus(
 ): Promise<FirstStatus | null> {
   if (!hasStarted && !(await service.isActive())) return null;
   const { nodes } = installedNode(config, { password }, machine.paths, say);
-  return awaitFirstStatus({ config, nodes, hosts, hasStarted }, machine, service);
+  const watched = { config, nodes: { ...nodes, isInstalled: true }, hosts, hasStarted };
+  return awaitFirstStatus(watched, machine, service);
 }
 
 const refusesPassword = ({ refusal }: NodeStatus) => refusal !== null && isPasswordRefused(refusal);

@@ -64,7 +64,8 @@ async function compare(workload: Workload, all: readonly Pair[], options: TlsOpt
     const cpu = both.map((each) => show(each.map(({ cpuUs }) => cpuUs))).join(' to ');
     const kept = ratioText(pairedRatio(encrypted!, plain!));
     console.log(
-      `  ${name}: ${show(plain!)} to ${show(encrypted!)} per second, ${cpu} µs of CPU time, keeps ${kept}`,
+      `  ${name}: ${show(plain!)} to ${show(encrypted!)} per second, ` +
+        `${cpu} µs of CPU time, keeps ${kept}`,
     );
   }
 }

@@ -12,7 +12,7 @@ import { contextOf, dial, followerPorts, type System, tlsFlags } from './systems
 export interface Workload {
   readonly title: string;
   readonly isOnlyForTgcache?: true;
-  /** The number of operations in a first, short run. Null if each run is one fixed piece of work. */
+  /** The number of operations in a first, short run. Null if each run is one piece of work. */
   readonly firstCount: number | null;
   /** Returns a function that performs this many operations. Only that function is timed. */
   prepare(system: System): Promise<Prepared>;

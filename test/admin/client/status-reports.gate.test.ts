@@ -151,7 +151,7 @@ it('points out that only some nodes need a password, without failing the check',
   const status = await statusAt(cluster.leader, 'secret');
   expect(status.notices).toMatchObject([{ check: 'mixed-passwords', nodes: ['n2', 'n3'] }]);
   expect(status.check).not.toThrow();
-  expect((await statusAt(cluster.leader)).text).toMatch(/TGCACHE_REQUIREPASS\. Fix that/);
+  expect((await statusAt(cluster.leader)).text).toMatch(/REQUIREPASS.*secrets\. Fix that/);
 
   await cluster.followers[0]!.command('CONFIG', 'SET', 'requirepass', 'secret');
   await until(() => cluster.nodes.every(({ server }) => !server.acl.defaultIsOpen));

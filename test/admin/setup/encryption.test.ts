@@ -91,7 +91,7 @@ describe("setup's own CA", () => {
     await machine.expectRefusal({ hosts }, 'node.key is in the way');
   });
 
-  it('is replaced after a leak, with the secrets, while the data and other lines stay', async () => {
+  it('is replaced after a leak, with the secrets, while the data stays', async () => {
     const { machine: first, token: leaked } = await firstMachine({ names: ['cache.example'] });
     const second = new FakeMachine('10.0.0.2');
     await second.setup.run({ token: leaked });
@@ -172,7 +172,7 @@ describe('a machine that would be less protected than its cluster', () => {
     await new FakeMachine('10.0.0.2').expectRefusal({ token, isPlain: true }, 'omit --no-tls');
   });
 
-  it('is refused with an old token, but not a new one, once members require certificates', async () => {
+  it('needs a new token once the members require certificates', async () => {
     const { machine: first, token: old } = await firstMachine();
     addLines(first, 'tls-auth-clients: yes');
     const machine = new FakeMachine('10.0.0.3');

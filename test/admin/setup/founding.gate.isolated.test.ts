@@ -54,7 +54,7 @@ describe('the permit for an empty cluster', () => {
     },
   );
 
-  it('is left for another shard, which shares the secrets and the CA but not the name', async () => {
+  it('is left for another shard, which shares the secrets and the CA', async () => {
     const old = await newToken({ settings: { 'shard-name': 'a', maxkeys: '5' } });
     const machine = new FakeMachine('10.0.1.1');
     machine.greetings = { '10.0.0.1': member() };

@@ -205,15 +205,15 @@ it('replaces a lost first machine with the token, but not with a new cluster', a
 });
 
 it('rebuilds a cluster that has lost all machines, and the client keeps its settings', async () => {
-  await n1.run('tgcache-node backup create /root/tgcache.backup');
-  const pathOn = ({ name }: Machine) => `/srv/${name}/tree/root/tgcache.backup`;
+  await n1.run('tgcache-node backup create /var/tgcache.backup');
+  const pathOn = ({ name }: Machine) => `/srv/${name}/tree/var/tgcache.backup`;
   await guest.run(`cp ${pathOn(n1)} /var/tmp`);
   for (const machine of voters) await machine.destroy();
   for (const machine of voters) await machine.create();
   await guest.run(`cp /var/tmp/tgcache.backup ${pathOn(n2)}`);
 
   await join(n1);
-  await n2.run(`cd /root; umask 077; ${guide('--restore')} --yes`, token);
+  await n2.run(`cd /var; umask 077; ${guide('--restore')} --yes`, token);
   expect(await join(n3)).toMatch(/^n\d +leader /m);
   await ledger.during(() => ledger.advance(20));
   expect(await ledger.check(serverOf(n1))).toEqual(noDamage);
