@@ -1,6 +1,7 @@
 /** Defines `tgcache-node send`, which runs Redis commands with this machine's address and login. */
 import type { Command } from 'commander';
 import { formatReply, parseCommands, sendCommands } from '../src/admin/client/send.js';
+import { CommandError } from '../src/admin/command-error.js';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { MiB } from '../src/limits.js';
 import { anyShardOf, withNodes } from './connection-options.js';
@@ -23,6 +24,7 @@ export function addSendCommand(program: Command): void {
     .passThroughOptions()
     .addHelpText('after', notes)
     .action(async (words: readonly string[], options: NodesOptions) => {
+      refuseMisplacedOptions(words, send);
       const commands =
         words.length > 0
           ? [words.map((word) => Buffer.from(word))]
@@ -31,6 +33,17 @@ export function addSendCommand(program: Command): void {
         process.stdout.write(formatReply(reply));
       }
     });
+}
+
+/** Otherwise, `send del KEY --connect OTHER` would delete the key from this machine's cluster. */
+function refuseMisplacedOptions(words: readonly string[], send: Command): void {
+  const options = ['--help', ...send.options.map(({ long }) => long)];
+  const found = words.map((word) => word.split('=')[0]).find((name) => options.includes(name));
+  if (found === undefined) return;
+  throw new CommandError(
+    `put ${found} before the command. If it is really an argument, use standard input`,
+    2,
+  );
 }
 
 function readLines(): Promise<string> {

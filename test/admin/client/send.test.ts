@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { makeProgram } from '../../../cmd/program.js';
 import { formatReply, parseCommands, sendCommands } from '../../../src/admin/client/send.js';
 
 /** Starts a server that answers each command but PING with the next reply, or else hangs up. */
@@ -45,6 +46,19 @@ describe('send', () => {
     expect(result).toEqual({ output: '1\n\na\n', error: 'WRONGTYPE no' });
     expect(received).toEqual(['one a b', 'two']);
   });
+
+  it.each(['--connect other:7001', '--dir=other', '--help'])(
+    "doesn't take a misplaced %s for keys",
+    async (option) => {
+      const { port, received } = await serve(':1');
+      const words = `send --connect 127.0.0.1:${port} del a ${option}`.split(' ');
+      const program = await makeProgram('0', true);
+      await expect(program.parseAsync(words, { from: 'user' })).rejects.toThrow(
+        'before the command',
+      );
+      expect(received).toEqual([]);
+    },
+  );
 
   it('fails if a command inside a transaction has failed', async () => {
     const { port } = await serve('*2\r\n+OK\r\n-ERR inner');
