@@ -51,8 +51,8 @@ interface SetupOptions extends Partial<CertificateFiles> {
 
 const notes = `
 List the machines on the first one, and use --token on the others. The token also sets up a spare
-or a replacement. With both, a new cluster or shard gets the token's secrets and CA. Only the token
-goes to standard output, and running setup again prints it again.`;
+or a replacement. With both, a new cluster takes the place of the token's, or becomes another shard
+if you set shard-name. Only the token goes to standard output, and running setup again prints it.`;
 
 export function addSetupCommand(program: Command): void {
   const ownFiles = ['cacert', 'cert', 'key'];

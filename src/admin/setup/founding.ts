@@ -49,7 +49,8 @@ export async function approveFounding(
   if (living !== undefined) {
     throw refusal(
       `the node on ${living.host} still belongs to a cluster. To join that cluster, use only ` +
-        '--token. To replace it, first stop its nodes and empty their data directories',
+        '--token. To replace it, first stop its nodes and empty their data directories. To ' +
+        'create another shard, list other machines and add --set shard-name=NAME',
     );
   }
   const shardName = config.settings.get('shard-name');

@@ -73,7 +73,10 @@ export class FreshSetup {
       const fate = existsSync(path) ? 'exists and would be kept' : `mode ${mode.toString(8)}`;
       this.operator.print(`==> ${path} (${fate}) <==\n${text}`);
     }
-    for (const note of [...(await this.notes(plan)), 'Nothing was changed.']) {
+    const byHand =
+      'If you install these files yourself, remove from-setup, or the nodes will never form a ' +
+      `cluster.${plan.usesTls ? ' You also need your own certificates.' : ''}`;
+    for (const note of [...(await this.notes(plan)), byHand, 'Nothing was changed.']) {
       this.operator.say(note);
     }
   }
@@ -111,9 +114,15 @@ export class FreshSetup {
 
   /** Returns the machines of the cluster that the new one replaces. Another shard replaces none. */
   private formerHosts(hosts: readonly string[]): readonly string[] {
-    const { token, restore } = this.request;
-    const former = token?.hosts ?? [];
-    return restore !== undefined || former.some((host) => hosts.includes(host)) ? former : [];
+    const { token, restore, settings } = this.request;
+    if (token === undefined) return [];
+    const shardName = settings?.['shard-name'];
+    const isOtherShard =
+      restore === undefined &&
+      Boolean(shardName) &&
+      shardName !== token.settings['shard-name'] &&
+      !token.hosts.some((host) => hosts.includes(host));
+    return isOtherShard ? [] : token.hosts;
   }
 
   private async plan({ dryRun }: { readonly dryRun: boolean }): Promise<NodePlan> {
@@ -131,17 +140,14 @@ export class FreshSetup {
     const isNewCluster = this.isFounder;
     const identity = await identify({ hosts, address, isNewCluster, dryRun }, this.machine.network);
     const memory = chooseMemory(this.machine.memoryBytes, this.request.memoryBytes);
-    const plan = { hosts, identity, memory, usesTls, settings: this.chooseSettings(hosts) };
+    const plan = { hosts, identity, memory, usesTls, settings: this.chooseSettings() };
     this.settingsOf(plan).refuseMistakes();
     return plan;
   }
 
-  private chooseSettings(hosts: readonly string[]): SettingValues {
+  private chooseSettings(): SettingValues {
     const { token, settings = {} } = this.request;
-    const isOtherShard = this.isFounder && this.formerHosts(hosts).length === 0;
-    const passed = Object.entries(token?.settings ?? {}).filter(
-      ([name]) => isPassed(name) && !(isOtherShard && name === 'shard-name'),
-    );
+    const passed = Object.entries(token?.settings ?? {}).filter(([name]) => isPassed(name));
     return { ...Object.fromEntries(passed), ...settings };
   }
 

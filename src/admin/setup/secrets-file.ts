@@ -1,6 +1,6 @@
 /** Chooses the password and the cluster secret, and keeps their file private. */
 import { randomBytes } from 'node:crypto';
-import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import type { Settings } from '../../settings/settings.js';
 import { conflict } from './machine.js';
 import type { MachinePaths } from './machine-paths.js';
@@ -38,7 +38,7 @@ export function secretsFile(secrets: Secrets, { secrets: path }: MachinePaths): 
   return { path, text: secretsText(secrets, before), mode };
 }
 
-/** A file that the operator has written by hand is usually readable by everyone. */
+/** A file written by hand is usually open to everyone. Access for only a group is deliberate. */
 export function makeSecretsPrivate({ secrets: file }: MachinePaths): void {
-  if (existsSync(file)) chmodSync(file, mode);
+  if (existsSync(file) && (statSync(file).mode & 0o007) !== 0) chmodSync(file, mode);
 }

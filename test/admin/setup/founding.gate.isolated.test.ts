@@ -58,10 +58,25 @@ describe('the permit for an empty cluster', () => {
     const old = await newToken({ settings: { 'shard-name': 'a', maxkeys: '5' } });
     const machine = new FakeMachine('10.0.1.1');
     machine.greetings = { '10.0.0.1': member() };
-    const { token } = await machine.setup.run({ hosts: otherHosts, token: old });
-    expect(token).toEqual({ ...old, hosts: otherHosts, settings: { maxkeys: '5' } });
+    const settings = { 'shard-name': 'b' };
+    const { token } = await machine.setup.run({ hosts: otherHosts, token: old, settings });
+    expect(token).toEqual({ ...old, hosts: otherHosts, settings: { ...settings, maxkeys: '5' } });
     expect([machine.data, machine.questions]).toEqual([['founding-permit'], []]);
   });
+
+  it.each([{}, { 'shard-name': 'a' }])(
+    "isn't left at other addresses while the token's cluster may be running (%j)",
+    async (settings) => {
+      const token = await newToken({ settings });
+      const machine = new FakeMachine('10.0.0.4');
+      const request = { hosts: ['10.0.0.4'], token, settings };
+      machine.greetings = { '10.0.0.1': member() };
+      await machine.expectRefusal(request, '10.0.0.1 still belongs to a cluster');
+      machine.greetings = {};
+      await machine.setup.run(request);
+      expect(machine.questions).toEqual([expect.stringContaining('an empty cluster')]);
+    },
+  );
 });
 
 describe('--restore', () => {

@@ -100,12 +100,25 @@ describe('the first machine', () => {
     fs.rmdirSync(machine.paths.of('/run/systemd/system'));
     await machine.setup.dryRun({ token, address: '10.0.0.3' });
     expect(machine.lines.join('\n')).toMatch(/HIDDEN.*^id: n3$.*^ExecStart/ms);
+    expect(machine.lines.join()).toContain('remove from-setup');
     expect(machine.lines.join()).not.toContain(secrets.clusterSecret);
     expect([machine.files(), machine.commands]).toEqual([{}, []]);
   });
 });
 
 describe('a repeated run', () => {
+  it.each([
+    [0o644, 0o600],
+    [0o602, 0o600],
+    [0o640, 0o640],
+  ])('only changes the mode of the secrets if it includes everyone (%#)', async (mode, wanted) => {
+    const machine = new FakeMachine();
+    await machine.setup.run({ token });
+    fs.chmodSync(machine.paths.secrets, mode);
+    await machine.setup.run({ token });
+    expect(fs.statSync(machine.paths.secrets).mode & 0o777).toBe(wanted);
+  });
+
   it.each([{ hosts }, {}, { token, address: '10.0.0.1', memoryBytes: GiB }])(
     'returns the token, and neither changes a file nor starts a stopped node (%#)',
     async (request) => {
