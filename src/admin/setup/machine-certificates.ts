@@ -67,8 +67,11 @@ export function tlsFiles({ caCertificate, caKey, node }: TlsTexts, paths: Machin
   ];
 }
 
-/** Throws CommandError if writing these texts would destroy the files of another CA. */
-export function refuseOtherFiles({ caCertificate }: TlsTexts, paths: MachinePaths): void {
+/** Throws CommandError if writing these texts would destroy or expose another CA's files. */
+export function refuseOtherFiles({ caCertificate, caKey }: TlsTexts, paths: MachinePaths): void {
+  if (caKey === null && existsSync(paths.caKey)) {
+    throw refusal(`${paths.caKey} would become part of the token. Move it elsewhere first`);
+  }
   const found = [paths.caCertificate, paths.caKey, paths.certificate, paths.key].find(existsSync);
   if (found === undefined || (found === paths.caCertificate && read(found) === caCertificate)) {
     return;

@@ -30,7 +30,14 @@ import {
   sharedNames,
   tlsFiles,
 } from './machine-certificates.js';
-import { checkSecrets, hostsIn, readNodeConfig, readSecretsFile } from './node-files.js';
+import {
+  checkSecrets,
+  hostsIn,
+  readNodeConfig,
+  readSecretsFile,
+  secretsIn,
+  secretsText,
+} from './node-files.js';
 import { givenOf, passedSettings, usualSettings } from './passed-settings.js';
 import { checkMembers, clusterIn } from './running-members.js';
 import { existingSecrets, makeSecretsPrivate, newSecrets, secretsFile } from './secrets-file.js';
@@ -56,7 +63,7 @@ export class RepeatedSetup {
     const { token: given, restore, replacesSecrets } = this.request;
     const hosts = await this.checkMachine();
     this.checkSettings();
-    if (replacesSecrets) return { token: await this.replaceSecrets(hosts), hasStarted: true };
+    if (replacesSecrets) return this.replaceSecrets(hosts);
     const secrets = existingSecrets(this.config.settings, wantedSecrets(given, restore), paths);
     const installed = this.tokenWith(hosts, secrets);
     this.checkTls(installed);
@@ -211,13 +218,20 @@ export class RepeatedSetup {
   }
 
   /** The node is restarted, so that no connection with the former secrets survives. */
-  private async replaceSecrets(hosts: readonly string[]): Promise<Token> {
+  private async replaceSecrets(hosts: readonly string[]): Promise<SetupResult> {
     const { machine, service, config } = this;
     const { paths } = machine;
     const { token } = this.request;
     const { password, clusterSecret } = token ?? newSecrets();
     const secrets = { password, clusterSecret };
     checkSecrets(secrets, 'the token');
+    if (token !== undefined && this.hasSecretsOf(token)) {
+      this.operator.say(
+        "Nothing was changed, because this machine already has the token's secrets. If that is " +
+          'the token that has leaked, first run setup --replace-secrets without --token.',
+      );
+      return { token: this.tokenWith(hosts, secrets), hasStarted: false };
+    }
     const files = [secretsFile(secrets, paths)];
     const replacesCa = hasIssuedCertificate(config, paths);
     if (replacesCa) {
@@ -236,6 +250,16 @@ export class RepeatedSetup {
     await this.changeWhileStopped(async () => {
       for (const file of files) await service.write(file);
     });
-    return this.tokenWith(hosts, secrets);
+    return { token: this.tokenWith(hosts, secrets), hasStarted: true };
+  }
+
+  private hasSecretsOf(token: Token): boolean {
+    if (existsSync(this.machine.paths.unfinished)) return false;
+    const own = secretsIn(this.config.settings);
+    const caKeyOf = (tls: Token['tls']) => tls?.authority?.privateKey;
+    return (
+      secretsText(own) === secretsText(token) &&
+      caKeyOf(installedTls(this.config, this.machine.paths)) === caKeyOf(token.tls)
+    );
   }
 }

@@ -117,6 +117,15 @@ describe("setup's own CA", () => {
     expect(second.config.settings.get('loglevel')).toBe('debug');
     expect(second.commands.slice(-3)[0]).toBe('systemctl stop tgcache');
   });
+
+  it("doesn't claim to replace the secrets with the ones that have leaked", async () => {
+    const { machine, token } = await firstMachine();
+    const before = [machine.files(), [...machine.commands]];
+    const result = await machine.setup.run({ token, replacesSecrets: true });
+    expect(result).toEqual({ token, hasStarted: false });
+    expect([machine.files(), machine.commands]).toEqual(before);
+    expect(machine.lines.at(-1)).toContain('--replace-secrets without --token');
+  });
 });
 
 describe("an operator's CA", () => {
@@ -127,6 +136,14 @@ describe("an operator's CA", () => {
     expect(Object.keys(machine.files())).not.toContain('ca.key');
     expect(await machine.certificateProblems(machine.config)).toEqual([]);
     await new FakeMachine('10.0.0.2').expectRefusal({ token }, 'needs --cacert, --cert and --key');
+  });
+
+  it('is refused if its key is where a later token would pick it up', async () => {
+    const machine = new FakeMachine();
+    const certificateFiles = await ownFiles(machine);
+    machine.write('/etc/tgcache/ca.crt', fs.readFileSync(certificateFiles.cacert, 'utf8'));
+    machine.write('/etc/tgcache/ca.key', 'ours');
+    await machine.expectRefusal({ hosts, certificateFiles }, 'ca.key would become part of');
   });
 
   it.each<[string, Partial<Subject>]>([
