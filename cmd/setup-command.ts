@@ -112,7 +112,7 @@ async function setUp(hosts: readonly string[], options: SetupOptions): Promise<v
   const isNews = isNewsToOthers(result.token, request);
   // A new token is printed first, so that it isn't lost if the node fails to start.
   if (isNews && result.hasStarted) printToken(result.token, request);
-  const status = config && (await firstStatus(machine, setup, config, result));
+  const status = config && (await firstStatus(machine, setup, config, result, request));
   if (isNews && !result.hasStarted) {
     await confirmIfOutdated(status?.nodes ?? [], machine, operator);
     printToken(result.token, request);
@@ -120,7 +120,7 @@ async function setUp(hosts: readonly string[], options: SetupOptions): Promise<v
   if (config === null) return;
   if (status === null)
     say("\nThe node isn't running. To start it, run: sudo systemctl start tgcache");
-  else report(status, config, result.token, machine);
+  else report(status, config, result.token, machine, request);
 }
 
 function requestOf(hosts: readonly string[], options: SetupOptions): SetupRequest {
@@ -192,10 +192,17 @@ async function firstStatus(
   { service }: Setup,
   config: NodeConfig,
   { token: { hosts, password }, hasStarted }: SetupResult,
+  { replacesSecrets: hasNewSecrets = false }: SetupRequest,
 ): Promise<FirstStatus | null> {
   if (!hasStarted && !(await service.isActive())) return null;
   const { nodes } = installedNode(config, { password }, machine.paths, say);
-  const watched = { config, nodes: { ...nodes, isInstalled: true }, hosts, hasStarted };
+  const watched = {
+    config,
+    nodes: { ...nodes, isInstalled: true },
+    hosts,
+    hasStarted,
+    hasNewSecrets,
+  };
   return awaitFirstStatus(watched, machine, service);
 }
 
@@ -204,6 +211,10 @@ const refusesPassword = ({ refusal }: NodeStatus) => refusal !== null && isPassw
 const outdatedPassword = ({ paths }: Machine) =>
   `The cluster refuses the password in ${paths.secrets}. If it has been changed, edit ` +
   'TGCACHE_REQUIREPASS in that file on every machine.';
+
+const keptPassword =
+  "Warning: the cluster doesn't accept the new password yet, so the old one may still work. If " +
+  'ACL SETUSER has set that one, replace it in the same way.';
 
 /** The operator can insist, because no password works if the default user is turned off. */
 async function confirmIfOutdated(
@@ -215,17 +226,26 @@ async function confirmIfOutdated(
   await operator.confirm(`${outdatedPassword(machine)} Until then, the token has the old one.`);
 }
 
-function report(status: FirstStatus, config: NodeConfig, token: Token, machine: Machine): void {
+function report(
+  status: FirstStatus,
+  config: NodeConfig,
+  token: Token,
+  machine: Machine,
+  { replacesSecrets }: SetupRequest,
+): void {
   const { paths } = machine;
-  if (status.absent.length > 0) {
+  if (status.outdated.length > 0) {
+    say(`\nThe node is running. Next, replace the secrets on ${status.outdated.join(' and ')}.`);
+  } else if (status.absent.length > 0) {
     say(`\nThe node is running, and waiting for ${status.absent.map(peerOf).join(', ')}.`);
     say('If setup has already run there, check the firewall.');
   } else if (status.lacksFounder) {
     say('\nAll machines are empty, and the token alone never creates a cluster. On one of them:');
     say('  To restore a backup: sudo tgcache-node setup --token --restore FILE');
     say(`  To start afresh:     sudo tgcache-node setup ${token.hosts.join(' ')} --token`);
-  } else if (status.nodes.some(refusesPassword)) say(`\n${outdatedPassword(machine)}`);
-  else say(`\n${withProblems(statusTable(status.nodes), status.nodes)}`);
+  } else if (status.nodes.some(refusesPassword)) {
+    say(`\n${replacesSecrets ? keptPassword : outdatedPassword(machine)}`);
+  } else say(`\n${withProblems(statusTable(status.nodes), status.nodes)}`);
   const own = config.clientTlsAdvertise ?? config.clientAdvertise;
   const address = formatHostPort({ ...own, host: token.tls?.names[0] ?? own.host });
   const usesTls = config.clientTlsAdvertise !== null;

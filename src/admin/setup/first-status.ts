@@ -24,6 +24,8 @@ export interface FirstStatus {
   readonly absent: readonly string[];
   /** True if all initial members are running and empty, and none of them founds the cluster. */
   readonly lacksFounder: boolean;
+  /** After the secrets were replaced, the initial members that don't accept the new ones yet. */
+  readonly outdated: readonly string[];
 }
 
 export interface Watched {
@@ -32,11 +34,12 @@ export interface Watched {
   readonly hosts: readonly string[];
   /** False if the node was already running, so that there is nothing to wait for. */
   readonly hasStarted: boolean;
+  readonly hasNewSecrets: boolean;
 }
 
 /** Throws CommandError if the service isn't running. */
 export async function awaitFirstStatus(
-  { config, hosts, hasStarted, nodes: { addresses, ...login } }: Watched,
+  { config, hosts, hasStarted, hasNewSecrets, nodes: { addresses, ...login } }: Watched,
   machine: Pick<Machine, 'isPortOpen' | 'statusOf' | 'greet'>,
   service: Pick<Service, 'isActive'>,
 ): Promise<FirstStatus> {
@@ -54,6 +57,8 @@ export async function awaitFirstStatus(
     await requireActive();
     await sleep(pollMs);
   }
+  const greetings = hasNewSecrets ? await machine.greet(config, hosts.map(peerOf)) : [];
+  const outdated = hosts.filter((_, at) => typeof greetings[at] === 'string');
   for (let poll = 1; ; poll++) {
     const open = await Promise.all(hosts.map((host) => machine.isPortOpen(peerAddress(host))));
     const nodes = await machine.statusOf(addresses, login);
@@ -66,9 +71,10 @@ export async function awaitFirstStatus(
     const isLate = !hasStarted || poll >= pollsToSettle;
     const lacksFounder = isLate && leader === null && absent.length === 0 && (await areAllIdle());
     const isRefused = isLate && nodes.some(({ role }) => role === 'refused');
-    const isSettled = !hasStarted || running.every(isReady) || isRefused || lacksFounder;
+    const isStuck = isRefused || lacksFounder || outdated.length > 0;
+    const isSettled = !hasStarted || running.every(isReady) || isStuck;
     if (isSettled || poll >= (absent.length > 0 ? pollsMaxWithAbsent : pollsMax)) {
-      return { nodes, absent, lacksFounder };
+      return { nodes, absent, lacksFounder, outdated };
     }
     await sleep(pollMs);
   }

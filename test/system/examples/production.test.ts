@@ -119,7 +119,9 @@ it('leads to a cluster that survives the loss of one machine, of all, and a leak
   const replaced = await n1!.run(`${page.take('--replace-secrets')} --yes`);
   expect(await n2!.run('tgcache-node send incr visits')).toBe('3');
   const follow = `${page.take('--replace-secrets --token')} --yes`;
-  for (const machine of [n2, n3]) await machine!.run(follow, { TGCACHE_SETUP_TOKEN: replaced });
+  const withNewToken = { TGCACHE_SETUP_TOKEN: replaced };
+  expect(await n2!.run(`${follow} 2>&1`, withNewToken)).toContain('the secrets on 10.0.0.3.');
+  await n3!.run(follow, withNewToken);
   expect(rolesIn(await n1!.run(status))).toEqual(['follower', 'follower', 'leader']);
   await expect(monitor!.run(visit)).rejects.toThrow('CERTIFICATE_VERIFY_FAILED');
   await expect(n3!.run(`tgcache-node send ${oldLogin} ping`)).rejects.toThrow(
