@@ -14,4 +14,6 @@ export const Code = {
   /** Functions in the format of Redis 7.0's release candidates. */
   oldFunctions: 246,
   library: 245,
+  /** Says that the next key is blessed. Only Redis has it. */
+  blessed: 241,
 } as const;

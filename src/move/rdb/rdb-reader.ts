@@ -26,6 +26,8 @@ export interface RdbKey {
   readonly kind: number;
   /** When the key expires, in unix ms, or 0 if it does not. */
   readonly dueMs: number;
+  /** True if BLESS protects the key from eviction. */
+  readonly isBlessed: boolean;
   /** The value as it is in the file. Null if it was not wanted, or is too long. */
   readonly value: Uint8Array | null;
   /** The total length of the value's strings after decompression. */
@@ -200,6 +202,7 @@ export class RdbReader {
     yield* this.header();
     let database = 0;
     let dueMs = 0;
+    let isBlessed = false;
     for (;;) {
       const code = this.left > 0 ? this.input.nextByte()! : yield* this.byte();
       if (code === Code.end) {
@@ -209,12 +212,14 @@ export class RdbReader {
       if (code === Code.database) database = yield* this.number();
       else if (code === Code.dueMs || code === Code.dueSeconds) {
         dueMs = yield* this.due(code === Code.dueMs);
-      } else if (code >= Code.library || ignored.has(code) || code === serverSpecificCode) {
+      } else if (code === Code.blessed && !this.isOfValkey) isBlessed = true;
+      else if (code >= Code.library || ignored.has(code) || code === serverSpecificCode) {
         const other = yield* this.other(code);
         if (other !== null) yield other;
       } else {
-        yield yield* this.key(kindOf(code, this.isOfValkey), database, dueMs);
+        yield yield* this.key(kindOf(code, this.isOfValkey), database, dueMs, isBlessed);
         dueMs = 0;
+        isBlessed = false;
         this.valueFrom = -1;
       }
       this.isInValue = false;
@@ -290,14 +295,14 @@ export class RdbReader {
     return null;
   }
 
-  private *key(kind: number, database: number, dueMs: number): Waiting<RdbKey> {
+  private *key(kind: number, database: number, dueMs: number, isBlessed: boolean): Waiting<RdbKey> {
     const shape = shapeOf(kind);
     if (shape === null) {
       const isOldModule = kind === 6;
       throw this.damaged(
         isOldModule
           ? 'a module value from a Redis 4.0 release candidate can only be read by that module'
-          : `unknown value type ${kind}: the file is damaged, or newer than Redis 8.8 and ` +
+          : `unknown value type ${kind}: the file is damaged, or newer than Redis 8.12 and ` +
               "Valkey 9.1. If it is newer, load it into its server and use 'import follow " +
               "--no-psync', which copies all other keys",
       );
@@ -312,7 +317,7 @@ export class RdbReader {
     if (!this.passWhole(shape)) yield* this.pass(shape);
     const value = this.valueFrom < 0 ? null : this.buffer.subarray(this.valueFrom, this.input.at);
     const { valueBytes } = this;
-    return { type: 'key', database, key, kind, dueMs, value, valueBytes, module };
+    return { type: 'key', database, key, kind, dueMs, isBlessed, value, valueBytes, module };
   }
 
   /**

@@ -67,6 +67,8 @@ const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   [26, streamShape(4)],
   [27, streamShape(5)],
   [28, ['elements']],
+  [34, [8, 'string']],
+  [35, [8, ['length', 'string']]],
   [valkeyKinds + 22, [['string', 'string', 8]]],
 ]);
 
