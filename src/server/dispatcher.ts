@@ -14,7 +14,7 @@ import { isTransient, noAuth, redirectsClient, refusalText } from '../group/refu
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
-import { execSpec } from '../statemachine/api/commands.js';
+import { execSpec, hashImportSpec } from '../statemachine/api/commands.js';
 import { namesOrderedSession } from '../statemachine/api/sessions.js';
 import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api/specs.js';
 import type { Acl } from './acl/acl.js';
@@ -201,7 +201,7 @@ export class Dispatcher {
 
   /** For EXEC, rechecks the queued commands, because the node's status may have changed. */
   private checkProvisional({ session }: Client, spec: AnySpec, args: Args): Refusal | null {
-    const commands = spec.name === 'exec' ? (session.queued ?? []) : [{ spec, args }];
+    const commands = spec.name === 'exec' ? session.commandsOfExec(args) : [{ spec, args }];
     for (const each of commands) {
       const refusal = provisionalRefusal(each.spec, each.args, this.parts.group);
       if (refusal !== null) return refusal;
@@ -268,7 +268,10 @@ export class Dispatcher {
       const error = fault ?? this.checkArguments(spec, args);
       if (error !== null) return this.fail(client, error, spec);
       const { waiting } = spec;
-      const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
+      const blocks =
+        waiting !== undefined &&
+        waiting.reads?.timeoutMs(args) !== null &&
+        !waiting.findsNothing?.(args);
       if (blocks && attempt !== null && namesOrderedSession(attempt)) {
         return this.fail(client, blocksInOrder, spec);
       }
@@ -304,12 +307,14 @@ export class Dispatcher {
 
   /** Passes a command to the group. If it is refused, the client waits or gets an error. */
   private submit(client: Client, spec: KeyspaceSpec | SessionReadSpec, args: Args): Stall | null {
-    const bytes = args.byteLength;
+    const logged = spec === hashImportSpec ? client.session.fieldsets.expand(args) : args;
+    const bytes = logged.byteLength;
     const isLarge = bytes >= serverLimits.largeWriteBytesMin && spec.kind === 'write';
     if (isLarge && this.parts.largeWrites.holds(client, bytes)) return 'wait';
     const sent =
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
-    const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
+    const refusal =
+      sent === null ? client.submit(spec, logged) : client.submit(sent.spec, sent.args);
     if (refusal === null || !isTransient(refusal)) client.parkedUntilMs = 0;
     if (refusal === null) {
       if (isLarge && client.pending > 0) this.parts.largeWrites.submitted(client, bytes);

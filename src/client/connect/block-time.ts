@@ -52,10 +52,15 @@ export class BlockTime {
   }
 }
 
+/** The commands whose timeout isn't their last argument. */
+const timeoutIndexes: ReadonlyMap<string, number> = new Map(
+  Object.entries({ blmpop: 1, bzmpop: 1, bzmove: 4, blmovem: 5 }),
+);
+
 /** Returns the index of a blocking command's timeout, or null if it has none. */
 export function timeoutIndexIn(name: string, args: CommandArguments): number | null {
   if (name.startsWith('xread')) return blockOptionIn(args);
-  return name.endsWith('mpop') ? 1 : args.length - 1;
+  return timeoutIndexes.get(name) ?? args.length - 1;
 }
 
 /** Returns the index of the value of BLOCK in XREAD or XREADGROUP, or null if there is none. */

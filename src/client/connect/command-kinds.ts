@@ -40,11 +40,13 @@ const blockingWrites = new Set([
   'blpop',
   'brpop',
   'blmove',
+  'blmovem',
   'brpoplpush',
   'blmpop',
   'bzpopmin',
   'bzpopmax',
   'bzmpop',
+  'bzmove',
   'xreadgroup',
 ]);
 /**

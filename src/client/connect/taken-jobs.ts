@@ -60,6 +60,8 @@ export function parseJobCommand(name: string, args: CommandArguments): JobComman
     case 'bzmpop':
       return { noOp, undo: ([from, jobs]: [Buffer, Scored[]]) => addBack(from, jobs) };
     case 'blmove':
+    case 'blmovem':
+    case 'bzmove':
     case 'brpoplpush':
       return { noOp, undo: 'leave' };
     case 'xreadgroup': {

@@ -13,8 +13,8 @@ const withoutKeys = names(
 );
 /** Their first key follows a subcommand, an operation, or the number of keys. */
 const keyIsSecond = names(
-  'bitop ft.cursor json.debug lmpop memory msetex object sintercard tgcache xgroup xinfo zdiff ' +
-    'zinter zintercard zmpop zunion',
+  'bitop ft.cursor himport json.debug lmpop memory msetex object sdiffcard sintercard ' +
+    'sunioncard tgcache xgroup xinfo zdiff zinter zintercard zmpop zunion',
 );
 /** Their second argument is the number of keys, and the keys follow it. */
 const countIsSecond = names('blmpop bzmpop eval eval_ro evalsha evalsha_ro fcall fcall_ro');

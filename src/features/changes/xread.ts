@@ -100,6 +100,7 @@ function askedIn(args: Args, database: number): Asked | string {
   if (typeof options === 'string') return options;
   const { keysAt, keyCount, most: countMax, blockMs } = options;
   if (keyCount > 1) return onlyOneFeed;
+  if (Number.isFinite(options.bytesMax)) return 'ERR change streams do not support MAXSIZE';
   const [stream, id] = [args.text(keysAt), args.text(keysAt + 1)];
   const [begin, hasValues] = feedOf(stream) ?? ['', true];
   if (delaysFills && hasValues) return onlyChangedKeys;

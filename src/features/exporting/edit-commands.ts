@@ -64,7 +64,8 @@ function valueCommands(
   const name = write.spec.container ?? write.spec.name;
   const differs = differsBetweenServers(name, write.args) || mayFailInRedis(name, write.args);
   if (repeatableAsSent.has(name) && !differs) return [asSent(write)];
-  if (ofListEnds.test(name)) return listEnds(keyspace, record, key, events);
+  const onlyPops = /^b?lmovem$/.test(name) && !events.has('lpush') && !events.has('rpush');
+  if (ofListEnds.test(name) || onlyPops) return listEnds(keyspace, record, key, events);
   // Only the types whose members have names can send them as commands. A list's elements, for
   // example, only have positions.
   const type = typeOfValue(keyspace, record).memberCommands;

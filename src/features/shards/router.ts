@@ -112,12 +112,12 @@ export class Router implements ShardRouter {
  * case if it will abort anyway, or if the client has watched keys, because a client that followed
  * MOVED would resend the transaction without its WATCHes.
  */
-function slotOfTransaction({ session }: Client, { attempt }: Args): number {
+function slotOfTransaction({ session }: Client, exec: Args): number {
   const { queued, dirty, isRedirected, watchCount } = session;
   if (queued === null || dirty || watchCount > 0) return NO_SLOT;
-  if (isRedirected && attempt === null) return NO_SLOT;
-  return Array.from(queued, ({ spec, args }) => slotOfCommand(spec, args)).reduce(
-    commonSlot,
-    NO_SLOT,
-  );
+  if (isRedirected && exec.attempt === null) return NO_SLOT;
+  return session
+    .commandsOfExec(exec)
+    .map(({ spec, args }) => slotOfCommand(spec, args))
+    .reduce(commonSlot, NO_SLOT);
 }

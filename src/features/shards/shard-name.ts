@@ -105,7 +105,7 @@ export class ShardName implements ShardRouter {
   route(client: Client, spec: ClientCommand, args: Args): Diversion | null {
     const usesKeys = (command: { spec: ClientCommand; args: Args }) =>
       slotOfCommand(command.spec, command.args) !== NO_SLOT || runsScript.test(command.spec.name);
-    const commands = spec.name === 'exec' ? (client.session.queued ?? []) : [{ spec, args }];
+    const commands = spec.name === 'exec' ? client.session.commandsOfExec(args) : [{ spec, args }];
     if (!commands.some(usesKeys)) return refuse(unsupported(spec, args));
     const { sharedSettings, dispatcher, group } = this.parts;
     if (sharedSettings.settingsKnown === 'current') return refuse(this.mapRefusal);

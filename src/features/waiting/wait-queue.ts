@@ -67,7 +67,7 @@ interface WaitedKey extends KindOfWait {
 interface Claim {
   readonly key: WaitedKey;
   readonly count: number;
-  /** The key to which it moves an element, if clients wait for that. */
+  /** The key to which it moves the elements, if clients wait for that. */
   readonly target?: WaitedKey | undefined;
 }
 
@@ -78,6 +78,8 @@ interface QueuedWait {
   readonly spec: WriteSpec;
   /** Most waits just time out, so the command is only turned into Args when it is needed. */
   readonly words: readonly string[];
+  /** The number of elements that a key must have before the command takes any. */
+  readonly countMin: number;
   readonly attempt: readonly [string, string];
   readonly sinceMs: number;
   /** The client is only served if its permissions were checked against the current users. */
@@ -138,7 +140,7 @@ function kindOfWait(spec: WriteSpec, args: Args, database: number): KindOfWait {
 /** Adds a claim to the counts of its keys, or removes it. */
 function countClaim({ key, count, target }: Claim, sign: 1 | -1): void {
   key.claimed += sign * count;
-  if (target !== undefined) target.claimed -= sign;
+  if (target !== undefined) target.claimed -= sign * count;
 }
 
 export class WaitQueue implements HandOutListener, WriteTrigger {
@@ -277,6 +279,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
       wait,
       spec,
       words,
+      countMin: spec.waiting!.countMinIn?.(args) ?? 1,
       attempt,
       sinceMs,
       usersMark,
@@ -451,7 +454,7 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
     if (variants === undefined) return;
     const targets = new Set<WaitedKey>();
     for (const key of variants.values()) {
-      if (key.database === database) this.serveKey(key, addition.count(args), targets);
+      if (key.database === database) this.serveKey(key, addition.count(args), 'added', targets);
     }
     this.serveKeys(targets);
   }
@@ -482,23 +485,34 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   private serveKeys(keys: Set<WaitedKey>): void {
     for (const key of keys) {
       keys.delete(key);
-      if (key.waits.size > 0) this.serveKey(key, this.unclaimed(key), keys);
+      if (key.waits.size > 0) this.serveKey(key, this.unclaimed(key), 'all', keys);
     }
   }
 
   /**
    * Serves the clients of a key in their order, until this number of its elements is claimed. Adds
-   * the keys to which they move elements to `targets`.
+   * the keys to which they move elements to `targets`. If only the `added` elements were counted,
+   * the key may have more.
    */
-  private serveKey(key: WaitedKey, elements: number, targets: Set<WaitedKey>): void {
+  private serveKey(
+    key: WaitedKey,
+    elements: number,
+    counted: 'all' | 'added',
+    targets: Set<WaitedKey>,
+  ): void {
     if (elements <= 0) return;
     let left = elements;
     for (const queued of key.waits) {
       if (!this.isServable(queued)) continue;
+      if (left < queued.countMin) {
+        // Later clients may only go first once it is certain that this one can't be served.
+        if (counted === 'added') return;
+        continue;
+      }
       const claim = this.claimOf(queued, key, left);
       if (!this.serve(queued, claim)) return void this.ready.add(key);
       if (claim.key === key) left -= claim.count;
-      if (claim.target === key) left++;
+      if (claim.target === key) left += claim.count;
       else if (claim.target !== undefined) targets.add(claim.target);
       if (left === 0) return;
     }
@@ -507,10 +521,11 @@ export class WaitQueue implements HandOutListener, WriteTrigger {
   /** A pop takes from the first of its keys that has elements, which may be one before `key`. */
   private claimOf({ spec, words, keys }: QueuedWait, key: WaitedKey, left: number): Claim {
     const { countIn, targetAt } = spec.waiting!;
-    if (targetAt !== undefined) {
-      return { key, count: 1, target: this.keys.get(words[targetAt]!)?.get(key.variant) };
-    }
     const countMax = countIn?.(commandOfLatin1(words)) ?? 1;
+    if (targetAt !== undefined) {
+      const target = this.keys.get(words[targetAt]!)?.get(key.variant);
+      return { key, count: Math.min(countMax, left), target };
+    }
     for (const earlier of key.group === null ? keys : []) {
       if (earlier === key) break;
       const count = Math.min(countMax, this.unclaimed(earlier));

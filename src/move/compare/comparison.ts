@@ -146,7 +146,9 @@ export class Comparison {
       error instanceof CommandError ? Promise.reject(error) : error,
     );
     const dueMs = ms < 0 ? ms : nowMs + ms;
-    return { type, dueMs, parts: parts ?? new Error(`unknown type ${type}`) };
+    // An import stores Redis's Roaring bitmaps as strings.
+    const imported = type === 'bitmap' ? 'string' : type;
+    return { type: imported, dueMs, parts: parts ?? new Error(`unknown type ${type}`) };
   }
 }
 

@@ -7,6 +7,12 @@
 import { createHash } from 'node:crypto';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
+import {
+  bitmapKind,
+  openDump,
+  readBitmap,
+  stringBytesMax,
+} from '../../statemachine/api/payloads.js';
 import { jsonOfDump } from '../json/collection-json.js';
 import { fieldsOf, isUnknown } from '../source/source-reader.js';
 
@@ -28,6 +34,7 @@ const atOnce = 1000;
 const readers = new Map<string, ValueReader>([
   ['none', async () => ({})],
   ['string', async (ask, key) => ({ [valueDiffers]: stringText(await ask('GET', key)) })],
+  ['bitmap', readRoaringBitmap],
   ['list', async (ask, key) => ({ [valueDiffers]: textOf(await ask('LRANGE', key, '0', '-1')) })],
   ['set', async (ask, key) => ({ [valueDiffers]: sorted(listOf(await ask('SMEMBERS', key))) })],
   ['hash', readHash],
@@ -50,6 +57,15 @@ function stringText(reply: Reply): string {
   if (!Buffer.isBuffer(reply)) return 'none';
   const text = reply.toString('latin1');
   return `=${/^HYLL.\0{3}.{8}/s.test(text) ? text.slice(0, 8) + text.slice(16) : text}`;
+}
+
+/** Reads a Roaring bitmap with DUMP, because Redis refuses GET for it. */
+async function readRoaringBitmap(ask: Ask, key: Buffer): Promise<Parts> {
+  const payload = await ask('DUMP', key);
+  const value = Buffer.isBuffer(payload) ? openDump(payload, stringBytesMax) : null;
+  const string = value?.kind === bitmapKind ? readBitmap(value) : null;
+  if (string === null) throw new Error('the bitmap has changed, or is too long for a string');
+  return { [valueDiffers]: stringText(Buffer.from(string.buffer)) };
 }
 
 async function readHash(ask: Ask, key: Buffer): Promise<Parts> {

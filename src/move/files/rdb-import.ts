@@ -2,15 +2,16 @@
  * Imports a Redis or Valkey RDB file by sending each key's serialized value in a RESTORE command.
  */
 import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
-import { dumpOf } from '../../statemachine/api/payloads.js';
+import { bitmapKind, dumpOf } from '../../statemachine/api/payloads.js';
 import { typeOfKind } from '../../statemachine/api/values.js';
 import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';
-import { nameOfKind } from '../rdb/value-shapes.js';
+import { nameOfKind, whyBitmapIsLeftOut } from '../rdb/value-shapes.js';
 import type { FileImport, ImportOptions } from './file-import.js';
 import type { KeySender } from './key-sender.js';
 
 /** Returns why a key can't be imported, or null if its type is supported. */
-export function whyLeftOut({ kind, module }: RdbKey): string | null {
+export function whyLeftOut({ kind, module, valueBytes }: RdbKey): string | null {
+  if (kind === bitmapKind) return whyBitmapIsLeftOut(valueBytes);
   if (typeOfKind(kind, module) !== null) return null;
   const what = module === null ? nameOfKind(kind) : `a value from the module ${module}`;
   return `is ${what}, which is not supported`;

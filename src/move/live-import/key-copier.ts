@@ -3,12 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
-import { newestLevel } from '../../levels.js';
 import type { Word } from '../../resp/words.js';
-import { kindOfDump } from '../../statemachine/api/payloads.js';
+import { bitmapKind, openDump } from '../../statemachine/api/payloads.js';
 import { typeOfDump } from '../../statemachine/api/values.js';
 import { shownKey } from '../rdb/shown-key.js';
-import { nameOfKind } from '../rdb/value-shapes.js';
+import { nameOfKind, whyBitmapIsLeftOut } from '../rdb/value-shapes.js';
 import type { Changes, DatabaseChanges, Scope } from '../source/changes.js';
 import {
   type FoundState,
@@ -230,8 +229,12 @@ export class KeyCopier {
 
 /** Explains a refusal. For an unsupported type, RESTORE would only say that the payload is bad. */
 function whyRefused(state: KeyState | null, { message }: Error): string {
-  if (state === null || typeOfDump(state.payload) !== null) return `was refused: ${message}`;
-  return `is ${nameOfKind(kindOfDump(state.payload, newestLevel()))}, which is not supported`;
+  const refused = `was refused: ${message}`;
+  if (state === null) return refused;
+  const value = openDump(state.payload);
+  if (value.kind === bitmapKind) return whyBitmapIsLeftOut(value.number()) ?? refused;
+  if (typeOfDump(state.payload) !== null) return refused;
+  return `is ${nameOfKind(value.kind)}, which is not supported`;
 }
 
 const lengthOf = (state: FoundState) =>

@@ -14,6 +14,8 @@ export const Code = {
   /** Functions in the format of Redis 7.0's release candidates. */
   oldFunctions: 246,
   library: 245,
+  /** A list of fields, to which later hashes refer (hash-templates.ts). */
+  hashTemplate: 242,
   /** Says that the next key is blessed. Only Redis has it. */
   blessed: 241,
 } as const;

@@ -14,6 +14,7 @@ import {
 } from '../../statemachine/api/payloads.js';
 import { FileError } from '../file-error.js';
 import { Code } from './codes.js';
+import { HashTemplates, plainHashKind, plainHashOf, usesTemplate } from './hash-templates.js';
 import { shownKey } from './shown-key.js';
 import { type Shape, shapeOf } from './value-shapes.js';
 
@@ -28,9 +29,12 @@ export interface RdbKey {
   readonly dueMs: number;
   /** True if BLESS protects the key from eviction. */
   readonly isBlessed: boolean;
-  /** The value as it is in the file. Null if it was not wanted, or is too long. */
+  /**
+   * The value as it is in the file, except that a hash gets the fields of its template. Null if it
+   * was not wanted, or is too long.
+   */
   readonly value: Uint8Array | null;
-  /** The total length of the value's strings after decompression. */
+  /** The total length of the value's strings after decompression, or a bitmap's length. */
   readonly valueBytes: number;
   /** The module's type name if this is a module value, otherwise null. */
   readonly module: string | null;
@@ -79,6 +83,8 @@ const checksumVersion = 5;
 const headBytesMax = 19;
 /** Each command in an append-only file begins with an asterisk. */
 const firstOfCommand = 42;
+/** The approximate memory of a template's field in addition to its bytes. */
+const templateFieldBytes = 200;
 const noBytes = new Uint8Array(0);
 
 /** A parsing step that yields null to suspend itself until more input arrives. */
@@ -106,6 +112,7 @@ export interface RdbOptions {
 export class RdbReader {
   private readonly records = this.run();
   private readonly checksum = new Crc64();
+  private readonly templates = new HashTemplates();
   /** Contains the part of the file that was not read yet, and the value that is being read. */
   private buffer = new Uint8Array(noBytes);
   private end = 0;
@@ -213,6 +220,7 @@ export class RdbReader {
       else if (code === Code.dueMs || code === Code.dueSeconds) {
         dueMs = yield* this.due(code === Code.dueMs);
       } else if (code === Code.blessed && !this.isOfValkey) isBlessed = true;
+      else if (code === Code.hashTemplate && !this.isOfValkey) yield* this.template();
       else if (code >= Code.library || ignored.has(code) || code === serverSpecificCode) {
         const other = yield* this.other(code);
         if (other !== null) yield other;
@@ -295,14 +303,19 @@ export class RdbReader {
     return null;
   }
 
-  private *key(kind: number, database: number, dueMs: number, isBlessed: boolean): Waiting<RdbKey> {
-    const shape = shapeOf(kind);
+  private *key(
+    storedKind: number,
+    database: number,
+    dueMs: number,
+    isBlessed: boolean,
+  ): Waiting<RdbKey> {
+    const shape = shapeOf(storedKind);
     if (shape === null) {
-      const isOldModule = kind === 6;
+      const isOldModule = storedKind === 6;
       throw this.damaged(
         isOldModule
           ? 'a module value from a Redis 4.0 release candidate can only be read by that module'
-          : `unknown value type ${kind}: the file is damaged, or newer than Redis 8.12 and ` +
+          : `unknown value type ${storedKind}: the file is damaged, or newer than Redis 8.12 and ` +
               "Valkey 9.1. If it is newer, load it into its server and use 'import follow " +
               "--no-psync', which copies all other keys",
       );
@@ -311,13 +324,38 @@ export class RdbReader {
     this.lastKey = key;
     this.isInValue = true;
     this.valueBytes = 0;
-    const module = kind === moduleKind ? yield* this.moduleType() : null;
+    const module = storedKind === moduleKind ? yield* this.moduleType() : null;
+    const kind = usesTemplate(storedKind) ? plainHashKind : storedKind;
     const isWanted = this.options.wants?.(database, key, kind, module) ?? false;
-    this.valueFrom = isWanted ? this.input.at : -1;
+    // A hash is checked against its template even if it isn't wanted.
+    this.valueFrom = isWanted || kind !== storedKind ? this.input.at : -1;
     if (!this.passWhole(shape)) yield* this.pass(shape);
-    const value = this.valueFrom < 0 ? null : this.buffer.subarray(this.valueFrom, this.input.at);
+    let value: Uint8Array | null =
+      this.valueFrom < 0 ? null : this.buffer.subarray(this.valueFrom, this.input.at);
+    if (value !== null && kind !== storedKind) value = this.withFields(storedKind, value, isWanted);
     const { valueBytes } = this;
     return { type: 'key', database, key, kind, dueMs, isBlessed, value, valueBytes, module };
+  }
+
+  private *template(): Waiting {
+    const id = yield* this.number();
+    const fields: Uint8Array[] = [];
+    for (let left = yield* this.number(); left > 0; left--) {
+      const field = yield* this.string();
+      this.options.onGrow?.(templateFieldBytes + field.length);
+      fields.push(field);
+    }
+    if (!this.templates.add(id, fields)) throw this.damaged();
+  }
+
+  /** Converts a hash that uses a template. Returns null if it isn't wanted, or gets too long. */
+  private withFields(kind: number, value: Uint8Array, isWanted: boolean): Uint8Array | null {
+    const hash = this.templates.read(kind, value);
+    if (hash === null) throw this.damaged();
+    const { bytes } = hash.template;
+    this.valueBytes += bytes;
+    const fits = value.length + bytes <= (this.options.valueBytesMax ?? Number.POSITIVE_INFINITY);
+    return isWanted && fits ? plainHashOf(hash) : null;
   }
 
   /**
@@ -358,6 +396,8 @@ export class RdbReader {
         if (typeof part === 'object') yield* this.pass(part, yield* this.number());
         else if (part === 'module') yield* this.passModuleValue();
         else if (part === 'elements') yield* this.passElements();
+        else if (part === 'values') yield* this.passValues();
+        else if (part === 'bitmap') yield* this.passBitmap();
         else {
           if (this.left < headBytesMax) yield* this.wait(headBytesMax);
           const bytes = typeof part === 'number' ? part : this.open(part);
@@ -411,6 +451,18 @@ export class RdbReader {
       yield* this.pass(['length']);
       yield* this.passOne(elementParts, yield* this.number());
     }
+  }
+
+  private *passValues(): Waiting {
+    const template = this.templates.find(yield* this.number());
+    if (template === null) throw this.damaged();
+    yield* this.pass(['string'], template.fields.length);
+  }
+
+  private *passBitmap(): Waiting {
+    const length = yield* this.number();
+    yield* this.pass(['string']);
+    this.valueBytes = length;
   }
 
   /** Skips the part that `parts` lists for this type code. */

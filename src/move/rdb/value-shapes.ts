@@ -2,7 +2,7 @@
  * Describes the layout of each RDB value type (kind). An RDB file doesn't record a value's length,
  * so the reader has to walk through the value's parts to find its end.
  */
-import { valkeyKinds } from '../../statemachine/api/payloads.js';
+import { stringBytesMax, valkeyKinds } from '../../statemachine/api/payloads.js';
 
 const entryIdBytes = 16;
 const timeBytes = 8;
@@ -12,12 +12,14 @@ const timeBytes = 8;
  *
  * - `string` is an RDB string, `length` a length-encoded number, and `text` a double as text.
  * - `module` is a module value's fields, and `elements` an array's elements.
+ * - `values` is a hash template's ID, followed by a string for each of the template's fields.
+ * - `bitmap` is a Roaring bitmap's length in bytes, followed by a string.
  * - A number is that many raw bytes.
  * - A nested list is a count followed by that many repetitions of the list. For example, a sorted
  *   set is `[['string', 8]]`: a count, and then a member and an 8-byte score for each entry.
  */
 export type Part =
-  | ('string' | 'length' | 'text' | 'module' | 'elements' | number)
+  | ('string' | 'length' | 'text' | 'module' | 'elements' | 'values' | 'bitmap' | number)
   | readonly Part[];
 export type Shape = readonly Part[];
 
@@ -67,8 +69,12 @@ const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   [26, streamShape(4)],
   [27, streamShape(5)],
   [28, ['elements']],
+  [30, packed],
+  [32, ['values']],
+  [33, ['bitmap']],
   [34, [8, 'string']],
   [35, [8, ['length', 'string']]],
+  [36, ['length']],
   [valkeyKinds + 22, [['string', 'string', 8]]],
 ]);
 
@@ -80,8 +86,15 @@ export function shapeOf(kind: number): Shape | null {
   return shapes.get(kind) ?? null;
 }
 
+/** Explains why a Roaring bitmap of this length can't become a string, or returns null if it can. */
+export function whyBitmapIsLeftOut(length: number): string | null {
+  if (length <= stringBytesMax) return null;
+  return `is a bitmap of ${length} bytes, but a string has at most ${stringBytesMax}`;
+}
+
 /** Describes a value type that tgcache doesn't support, for error messages. */
 export function nameOfKind(kind: number): string {
   if (kind === 28) return 'an array';
+  if (kind === 36) return 'a rate limiter';
   return kind === 7 ? 'a module value' : `a value of type ${kind}`;
 }

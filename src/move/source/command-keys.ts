@@ -31,8 +31,21 @@ const implementedSpecs: ReadonlyMap<string, KeyspaceSpec> = new Map(
 const numberOf = (reply: Reply | undefined) => Number(String(reply));
 const listOf = (reply: Reply | undefined) => (Array.isArray(reply) ? (reply as Reply[]) : []);
 
+const changesKeyAt = (at: number): Rule => ({
+  first: at,
+  last: at,
+  step: 1,
+  isMovable: false,
+  isWrite: true,
+});
+/** Redis sends these to replicas for its Roaring bitmaps, but leaves them out of COMMAND. */
+const internalRules: readonly (readonly [string, Rule])[] = [
+  ['bitconvert', changesKeyAt(1)],
+  ['bitroarop', changesKeyAt(2)],
+];
+
 export class CommandKeys {
-  private readonly rules = new Map<string, Rule>();
+  private readonly rules = new Map<string, Rule>(internalRules);
 
   /** Takes the reply to COMMAND. */
   constructor(commands: Reply) {

@@ -54,6 +54,7 @@ function wordsFor(name: string, args: Args, key: string): readonly Word[] | null
     if (isFirst && args.text(2) === key) return null;
     return [isFirst ? 'srem' : 'sadd', copyOf(args, isFirst ? 1 : 2), copyOf(args, 3)];
   }
+  if (name === 'lmovem' || name === 'zmove') return isFirst ? popOfMove(name, args) : null;
   const isMove = name === 'lmove' || name === 'rpoplpush';
   if (isMove && args.text(1) !== args.text(2)) {
     // The stream does not say which element has arrived in the other list.
@@ -72,6 +73,17 @@ function wordsFor(name: string, args: Args, key: string): readonly Word[] | null
   return words.filter((_, at) =>
     leftOut.every((from) => from < 0 || at < from || at >= from + optionLength(args, from)),
   );
+}
+
+/** Returns what LMOVEM or ZMOVE does to its source, if one command can do the same. */
+function popOfMove(name: string, args: Args): readonly Word[] | null {
+  if (args.text(1) === args.text(2) || args.is(3, 'BYSCORE')) return null;
+  if (name === 'zmove') {
+    const count = args.count > 5 ? copyOf(args, 5) : '1';
+    return [args.is(3, 'MIN') ? 'zpopmin' : 'zpopmax', copyOf(args, 1), count];
+  }
+  const count = args.count > 6 ? copyOf(args, 6) : '1';
+  return [args.is(3, 'LEFT') ? 'lpop' : 'rpop', copyOf(args, 1), count];
 }
 
 const copyOf = (args: Args, at: number) => Buffer.from(args.view(at));

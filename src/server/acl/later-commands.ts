@@ -80,19 +80,22 @@ function byName(lists: readonly (readonly [categories: string, names: string])[]
 
 export const laterCommands = byName(Object.entries(namesByCategories));
 
-/** The commands of Redis 8.8 and Valkey 9.1 that tgcache lacks. Rules may name these too. */
+/** The commands of Redis 8.12 and Valkey 9.1 that tgcache lacks. Rules may name these too. */
 export const lackingCommands = byName([
   ...Object.entries({
     'admin slow dangerous':
+      'backup|abort backup|cleanup backup|list backup|seal backup|start backup|status ' +
       'cluster|cancelslotmigrations cluster|getslotmigrations cluster|migrateslots ' +
       'cluster|migration cluster|syncslots commandlog|get commandlog|len commandlog|reset ' +
       'hotkeys|get hotkeys|reset hotkeys|start hotkeys|stop',
+    'read bitmap slow': 'bitrangeintarray',
+    'write bitmap slow': 'bitconvert bitroarop',
     'keyspace read slow': 'clusterscan',
     'keyspace write admin slow dangerous': 'cluster|flushslot',
     'keyspace write slow dangerous': 'trimslots',
     'slow connection': 'client|capa client|import-source',
     'slow scripting': 'script|show',
-    slow: 'cluster|slot-stats commandlog commandlog|help hotkeys hotkeys|help',
+    slow: 'backup backup|help cluster|slot-stats commandlog commandlog|help hotkeys hotkeys|help',
   }),
   ...lackingTypes.flatMap(({ category, prefix, reads, writes }) =>
     Object.entries({ read: reads, write: writes }).map(

@@ -124,7 +124,6 @@ export class Selector {
     if (prefixAt !== undefined && !this.keys.allowPrefix(args.text(prefixAt), 'write')) {
       return { reason: 'key', index: prefixAt };
     }
-    if (spec.keys.first === 0) return null;
     for (const [nth, index] of keyPositions(spec, args).entries()) {
       if (spec.keys.isFree?.(args, index)) continue;
       const { read, write } = rightsFor[useOfKey(spec, args, nth)];

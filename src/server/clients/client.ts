@@ -670,7 +670,8 @@ export class Client implements Origin, Subscriber, Recipient {
   /** Size in bytes of all its commands, replies and messages, including shared ones. */
   get totalBytes(): number {
     const { link, session, memory } = this;
-    const input = link.inputBufferBytes + session.queuedBytes + memory.pendingBytes;
+    const held = session.queuedBytes + session.fieldsets.bytes;
+    const input = link.inputBufferBytes + held + memory.pendingBytes;
     return input + Math.ceil(this.outputBytes);
   }
 

@@ -3,11 +3,18 @@
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { type HistoryMark, TransactionBuilder } from '../../statemachine/api/commands.js';
+import {
+  conditionAt,
+  conditionKeysIn,
+  conditionSpec,
+  type HistoryMark,
+  TransactionBuilder,
+} from '../../statemachine/api/commands.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from '../acl/login.js';
 import type { User } from '../acl/user.js';
 import type { Wait } from './blocked.js';
+import { Fieldsets } from './fieldsets.js';
 import type { Queued, QueuedCommands } from './queued-commands.js';
 
 /** A command that the server runs itself. LocalSpec adds what only COMMAND and ACL need. */
@@ -60,6 +67,12 @@ export interface Execution {
   readonly restoreSubscriptions: (() => void) | null;
   /** Publishes the messages of the transaction. Null if it has none. */
   readonly publish: (() => void) | null;
+}
+
+/** Returns the conditions among EXEC's arguments as commands, or none if their syntax is wrong. */
+export function conditionsIn(args: Args): QueuedCommand[] {
+  const keys = conditionKeysIn(args) ?? [];
+  return keys.map((key) => ({ spec: conditionSpec, args: conditionAt(args, key) }));
 }
 
 /** Approximate memory of a watched key in addition to its bytes. */
@@ -126,6 +139,7 @@ export class Session {
    */
   execution: Execution | null = null;
   readonly transaction = new TransactionBuilder();
+  readonly fieldsets = new Fieldsets();
   /** Keys passed to WATCH whose versions aren't known, because it is pending or has failed. */
   private readonly unwatched = new Set<string>();
   private watchBytes = 0;
@@ -175,6 +189,11 @@ export class Session {
    */
   confirmed(): void {
     this.isConfirmed ||= this.login.holds();
+  }
+
+  /** Returns what an EXEC with these arguments would run: its conditions, and then the queue. */
+  commandsOfExec(args: Args): QueuedCommand[] {
+    return [...conditionsIn(args), ...(this.queued ?? [])];
   }
 
   /** Ends the transaction and all watches, as EXEC and DISCARD do. */
@@ -236,6 +255,7 @@ export class Session {
   /** Resets everything that RESET resets, except for authentication. */
   reset(): void {
     this.endTransaction();
+    this.fieldsets.clear();
     this.name = '';
     this.database = 0;
     this.readOnly = false;

@@ -9,6 +9,7 @@ import { type CommandCommandParts, commandCommands } from './command.js';
 import { type ConfigCommandParts, configCommands } from './config.js';
 import { type ConnectionCommandParts, connectionCommands } from './connection.js';
 import { type DebugCommandParts, debugCommands } from './debug.js';
+import { hashImportCommand } from './hash-import.js';
 import { type InfoCommandParts, infoCommands } from './info.js';
 import { type LatencyCommandParts, latencyCommands } from './latency.js';
 import { type MemoryCommandParts, memoryCommands } from './memory.js';
@@ -66,6 +67,7 @@ export function localCommands(parts: LocalCommandParts): (LocalSpec | SessionRea
     ...pubsubCommands(parts),
     ...sentinelCommands(parts),
     ...streamCommands,
+    hashImportCommand(parts),
     ...transactionCommands(parts),
   ];
 }

@@ -9,23 +9,29 @@ import type { Group, Origin, SessionReadSpec } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import {
+  conditionKeysIn,
+  conditionSpec,
   execReadSpec,
   execSpec,
+  hashImportSpec,
   missingKeyMark,
   watchVersion,
 } from '../../statemachine/api/commands.js';
-import { allKeys, type ReadContext, withKeyUses } from '../../statemachine/api/specs.js';
+import { KEY_BYTES_MAX } from '../../statemachine/api/keys.js';
+import { allKeys, noKeys, type ReadContext, withKeyUses } from '../../statemachine/api/specs.js';
 import type { Acl } from '../acl/acl.js';
 import { withRights } from '../acl/script-rights.js';
 import { Client } from '../clients/client.js';
 import { PackedBlock, QueuedCommands } from '../clients/queued-commands.js';
-import type {
-  ClientCommand,
-  CommandQueue,
-  Execution,
-  LocalCommand,
-  QueuedCommand,
+import {
+  type ClientCommand,
+  type CommandQueue,
+  conditionsIn,
+  type Execution,
+  type LocalCommand,
+  type QueuedCommand,
 } from '../clients/session.js';
+import { keyTooLong } from '../command-checks.js';
 import type { Dispatcher } from '../dispatcher.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -84,7 +90,7 @@ export function transactionCommands(
     watchSpec(parts),
     local(
       'exec',
-      1,
+      -1,
       {
         ...shared,
         acl: ['slow', 'transaction'],
@@ -93,7 +99,9 @@ export function transactionCommands(
         delegates: true,
         takesAttempt: true,
         since: '1.2.0',
-        summary: 'Runs the queued commands atomically.',
+        keys: { ...noKeys, guardsAt: conditionKeysIn },
+        summary: 'Runs the queued commands atomically, if all conditions hold.',
+        syntax: '[IFEQ key value] [IFNE key value] [NX key] [XX key]',
       },
       (client, args, reply) => exec(parts, client, args, reply),
     ),
@@ -173,16 +181,21 @@ function exec(
       const text = 'EXECABORT Transaction discarded because a key could not be watched.';
       return abort(parts, client, reply, text);
     }
-    if (session.watchCount === 0 && !session.queued.someSpec(({ kind }) => kind !== 'local')) {
+    const error = conditionsError(args);
+    if (error !== null) return refuse(parts, client, reply, error);
+    const isConditional = session.watchCount > 0 || args.count > 1;
+    if (!isConditional && !session.queued.someSpec(({ kind }) => kind !== 'local')) {
       parts.monitors.notify(client, execSpec, noArgs);
       parts.dispatcher.skipAttempt();
       return runHere(parts, client, session.queued, reply);
     }
-    session.execution = prepare(parts, client, session.queued);
+    session.execution = prepare(parts, client, args, session.queued);
+    if (isTooLarge(parts, client))
+      return refuse(parts, client, reply, 'the transaction exceeds client-query-buffer-limit');
   }
   const { execution } = session;
   execution.args.attempt = args.attempt;
-  const refusal = changedRights(parts, client, execution, session.queued);
+  const refusal = changedRights(parts, client, execution, args);
   if (refusal !== null) {
     parts.dispatcher.skipAttempt();
     return abort(parts, client, reply, refusal);
@@ -197,6 +210,28 @@ function exec(
   const stall = parts.dispatcher.execute(client, spec, execution.args);
   if (stall !== null) return stall;
   session.endTransaction();
+}
+
+function conditionsError(args: Args): string | null {
+  const keys = conditionKeysIn(args);
+  if (keys === null) return 'invalid check condition syntax';
+  return keys.some((key) => args.length(key) > KEY_BYTES_MAX) ? keyTooLong : null;
+}
+
+/** A transaction can outgrow the limit while it is built, because HIMPORT SET gets its fields. */
+function isTooLarge({ live }: TransactionCommandParts, { session }: Client): boolean {
+  return session.queuedBytes > live.queryBytesMax;
+}
+
+/** Aborts a transaction that would be refused again if it were resent. */
+function refuse(
+  parts: TransactionCommandParts,
+  client: Client,
+  reply: ReplySink,
+  cause: string,
+): void {
+  parts.dispatcher.skipAttempt();
+  abort(parts, client, reply, `EXECABORT Transaction discarded because of: ${cause}`);
 }
 
 /**
@@ -234,12 +269,12 @@ function changedRights(
   parts: TransactionCommandParts,
   client: Client,
   execution: Execution,
-  queued: CommandQueue,
+  exec: Args,
 ): string | null {
   const { acl } = parts;
   if (execution.usersVersion === acl.version) return null;
   execution.usersVersion = acl.version;
-  for (const { spec, args } of queued) {
+  for (const { spec, args } of client.session.commandsOfExec(exec)) {
     const refusal = spec.kind === 'local' ? null : acl.execRefusal(client, spec, args);
     if (refusal !== null) return refusal;
   }
@@ -277,14 +312,19 @@ function runHere(
  * Builds the transaction. Whatever its PUBLISH commands send is held back until it is known to have
  * taken effect.
  */
-function prepare(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Execution {
+function prepare(
+  parts: TransactionCommandParts,
+  client: Client,
+  exec: Args,
+  queued: CommandQueue,
+): Execution {
   const { pubsub, acl } = parts;
   const { database: databaseBefore, protocol: protocolBefore } = client;
   const subscribes = queued.someSpec(({ name }) => name.endsWith('subscribe'));
   const restoreSubscriptions = subscribes ? pubsub.saveSubscriptions(client) : null;
   parts.missingWatches.vouchFor(client.session);
   const messages: PublishedMessage[] = [];
-  const args = pubsub.withholding(messages, () => build(parts, client, queued));
+  const args = pubsub.withholding(messages, () => build(parts, client, exec, queued));
   const publishAll = () => {
     for (const message of messages) pubsub.publish(message);
   };
@@ -298,8 +338,15 @@ function prepare(parts: TransactionCommandParts, client: Client, queued: Command
  * embedded in it. Permission errors are embedded too, because permissions may have changed since a
  * command was queued, and AUTH may have switched the user.
  */
-function build(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Args {
+function build(
+  parts: TransactionCommandParts,
+  client: Client,
+  exec: Args,
+  queued: CommandQueue,
+): Args {
   const { transaction } = client.session;
+  for (const { args } of conditionsIn(exec))
+    transaction.queue(conditionSpec, args, client.database);
   for (const block of queued.blocks) {
     if (block instanceof PackedBlock && isSentAsQueued(client, block)) {
       transaction.queueBlock(block.encoded, client.database);
@@ -311,6 +358,7 @@ function build(parts: TransactionCommandParts, client: Client, queued: CommandQu
 /** Returns whether addCommand() would pass on each command of the block unchanged. */
 function isSentAsQueued({ session: { user } }: Client, block: PackedBlock<ClientCommand>): boolean {
   if (!block.specs.every(({ kind }) => kind === 'read' || kind === 'write')) return false;
+  if (block.specs.includes(hashImportSpec)) return false;
   if (user.unrestricted) return true;
   for (const { spec, args } of block) {
     if (spec.group === 'scripting' || user.check(spec, args) !== null) return false;
@@ -331,6 +379,11 @@ function addCommand(
     transaction.queueLiteral(
       client.replies.capture((sink) => runLocal(parts, client, spec, args, sink)),
     );
+  } else if (spec === hashImportSpec) {
+    if (isTooLarge(parts, client)) return;
+    const expanded = client.session.fieldsets.expand(args);
+    client.session.queuedBytes += Math.max(0, expanded.byteLength - args.byteLength);
+    transaction.queue(spec, expanded, client.database);
   } else if (spec.kind !== 'session-read') {
     const sent = withRights(parts.nodeId, client, spec, args);
     transaction.queue(sent.spec, sent.args, client.database);

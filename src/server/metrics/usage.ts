@@ -9,7 +9,12 @@ import type { ExecutionMeter, Group, Origin } from '../../group/group.js';
 import { LatencyHistogram } from '../../group/latency-histogram.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { forEachQueued, isExec, specByOpcode } from '../../statemachine/api/commands.js';
+import {
+  conditionSpec,
+  forEachQueued,
+  isExec,
+  specByOpcode,
+} from '../../statemachine/api/commands.js';
 import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { Client } from '../clients/client.js';
 import { mayBeSlow } from '../clients/slow-specs.js';
@@ -274,6 +279,7 @@ export class UsageMeter implements ExecutionMeter {
     const { sampler } = this;
     forEachQueued(args, (opcode, queued, database) => {
       const spec = specByOpcode(opcode);
+      if (spec === conditionSpec) return;
       this.of(spec).calls++;
       if (sampler?.isSampled()) sampler.add(origin, spec, queued, database);
     });

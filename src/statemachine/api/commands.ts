@@ -9,9 +9,11 @@ export {
   specByName,
 } from '../commands/client-commands.js';
 export { checkDatabase, outOfRange } from '../commands/database-argument.js';
+export { conditionAt, conditionKeysIn, conditionSpec } from '../commands/exec/conditions.js';
 export { angleOf, distanceBetween } from '../commands/geo/distances.js';
 export { distanceUnits } from '../commands/geo/geo-arguments.js';
 export { latitudeMax, longitudeMax, type Position } from '../commands/geo/geo-hash.js';
+export { encodeFieldset, fieldsetAt, hashImportSpec } from '../commands/hashes/hash-import.js';
 export { isOrderToRaise, raiseLevelSpec } from '../commands/raise-level.js';
 export {
   EncodedBlock,

@@ -14,3 +14,6 @@ export {
 } from '../payloads/dump-format.js';
 export { DumpReader } from '../payloads/dump-reader.js';
 export { moduleIdBytes, moduleKind, moduleTypeIn } from '../payloads/module-values.js';
+export { bitmapKind, readBitmap } from '../payloads/roaring.js';
+export { readPackedValues, TemplateKind } from '../payloads/template-hashes.js';
+export { stringBytesMax } from '../specs/spec-helpers.js';

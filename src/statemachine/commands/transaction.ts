@@ -8,6 +8,8 @@
  *
  *   command:  1 | code u16 (see commandCode) | argument count u32 | (length u32, bytes) ...
  *   reply:    2 | the encoded reply of a command that doesn't go through the log
+ *
+ * Conditions such as IFEQ are the first parts, and look like commands (exec/conditions.ts).
  */
 
 import { Level } from '../../levels.js';
@@ -31,6 +33,7 @@ const markWord = 0xffffffff;
 const markBytes = 12;
 
 export const execOpcode = 70;
+export const conditionOpcode = 429;
 /**
  * The initial capacity for a queued command's arguments. Up to this size, V8 keeps the array of
  * offsets on its own heap, where allocation is cheap.
@@ -417,6 +420,15 @@ export function pushFirstArgument(start: number, end: number, into: Args): void 
 }
 
 const codeAt = (bytes: Uint8Array, start: number) => bytes[start + 1]! | (bytes[start + 2]! << 8);
+
+/** Returns the index of the first argument after the conditions. */
+export function firstCommandAt(args: Args): number {
+  const isCondition = (index: number) =>
+    !isLiteral(args, index) && opcodeOf(codeAt(args.bytes, args.start(index))) === conditionOpcode;
+  let index = 2;
+  while (index < args.count && isCondition(index)) index++;
+  return index;
+}
 
 /** Points `queued` at the arguments of the command in argument `index`; returns its code. */
 export function readQueued(args: Args, index: number, queued: Args): number {

@@ -2,6 +2,7 @@
 
 import { assert, TgError } from '../../errors.js';
 import { keyspaceSpecs, keyspaceSubcommands } from '../commands/client-commands.js';
+import { conditionSpec } from '../commands/exec/conditions.js';
 import { makeExecReadSpec, makeExecSpec } from '../commands/exec/exec-specs.js';
 import { raiseLevelSpec } from '../commands/raise-level.js';
 import { scriptsAsUser } from '../commands/scripting.js';
@@ -23,6 +24,7 @@ const byOpcode = indexByOpcode([
   ...keyspaceSubcommands,
   ...scriptsAsUser.values(),
   execSpec,
+  conditionSpec,
   ...allParts.flatMap(({ commands }) => commands),
   raiseLevelSpec,
 ]);

@@ -419,12 +419,16 @@ export interface Waiting {
   /** The code of the value type whose elements unblock the client (values/value-type.ts). */
   readonly type: number;
   /** The position of the timeout in seconds, where -1 means the last argument. */
-  readonly timeoutAt: 1 | -1;
+  readonly timeoutAt: number;
   /** Returns the command that puts the elements back, or null if they remain in some key. */
   readonly undoneBy: (args: Args) => Undo | null;
   /** Returns the maximum number of elements that the command removes. Absent if that is one. */
   readonly countIn?: (args: Args) => number;
-  /** Position of the key to which the command moves its element, if there is one. */
+  /** Returns how many elements the key must have before it takes any. Absent if that is one. */
+  readonly countMinIn?: (args: Args) => number;
+  /** Returns true if these arguments can never find anything, so that the client doesn't block. */
+  readonly findsNothing?: (args: Args) => boolean;
+  /** Position of the key to which the command moves its elements, if there is one. */
   readonly targetAt?: number;
   /** Set if the command leaves the elements where they are (XREADGROUP). */
   readonly reads?: WaitingRead;

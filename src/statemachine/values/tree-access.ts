@@ -64,6 +64,8 @@ export interface TreeKind {
    * that must work when memory is full, such as those that remove members.
    */
   readonly grows: boolean;
+  /** Set if an empty value stays for now, because the command changes it once more. */
+  readonly keepsEmpty?: true;
   /** Called after each event that changeTree() reports for the change. */
   readonly afterEvent?: (name: string) => void;
 }
@@ -78,7 +80,7 @@ export function changeTree<Opened extends Collection>(
   context: ApplyContext,
   args: Args,
   reply: ReplySink,
-  { code, event, grows, afterEvent }: TreeKind,
+  { code, event, grows, keepsEmpty, afterEvent }: TreeKind,
   collection: Opened,
   change: (opened: Opened) => string | readonly string[] | null,
   key = 1,
@@ -108,7 +110,8 @@ export function changeTree<Opened extends Collection>(
     context.notify(event, name, args, key);
     afterEvent?.(name);
   }
-  if (record !== ABSENT && collection.isRemoved) removeKey(context, args, key, record);
+  if (record !== ABSENT && collection.isRemoved && !keepsEmpty)
+    removeKey(context, args, key, record);
 }
 
 /**

@@ -34,6 +34,7 @@ const forConnections: ReadonlySet<string> = new Set([
   'discard',
   'watch',
   'unwatch',
+  'himport',
   'monitor',
   'sync',
   'replconf',

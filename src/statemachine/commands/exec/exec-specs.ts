@@ -4,6 +4,7 @@
 
 import { firstLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
+import type { ReplySink } from '../../../resp/reply-sink.js';
 import {
   type ApplyContext,
   mayTakeLong,
@@ -16,7 +17,14 @@ import { hasRelayedPrefixes, relayedRefusal } from '../../specs/relayed-writes.j
 import { commonSlot, NO_SLOT, refusalOfSlot, slotOfKeys } from '../../specs/slot-guard.js';
 import { noCheck, writeSpec } from '../../specs/spec-helpers.js';
 
-import { type CommandOf, execOpcode, forEachQueued, watchesHold } from '../transaction.js';
+import {
+  type CommandOf,
+  execOpcode,
+  firstCommandAt,
+  forEachQueued,
+  watchesHold,
+} from '../transaction.js';
+import { conditionsHold } from './conditions.js';
 import { discardedText, TransactionRun } from './transaction-run.js';
 
 export function makeExecSpec(commandOf: CommandOf): WriteSpec {
@@ -36,6 +44,7 @@ export function makeExecSpec(commandOf: CommandOf): WriteSpec {
     if (!watchesHold(context, args)) return reply.nilArray();
     const elsewhere = refusalOfShard(context, args, commandOf);
     if (elsewhere !== null) return reply.error(elsewhere);
+    if (!meetsConditions(context, args, reply)) return;
     const refusal =
       refusalOfParts(context, args, commandOf) ?? refusalOfRelays(context, args, commandOf);
     if (refusal !== null) return reply.error(discardedText(refusal));
@@ -69,9 +78,18 @@ export function makeExecReadSpec(
       if (!watchesHold(context, args)) return reply.nilArray();
       const elsewhere = refusalOfShard(context, args, commandOf);
       if (elsewhere !== null) return reply.error(elsewhere);
+      if (!meetsConditions(context, args, reply)) return;
       new TransactionRun(context, null, args, commandOf).run(reply);
     },
   };
+}
+
+/** Returns false after replying if the transaction must not run. */
+function meetsConditions(context: ReadContext, args: Args, reply: ReplySink): boolean {
+  const outcome = conditionsHold(context, args);
+  if (outcome === false) reply.nilArray();
+  else if (outcome !== true) reply.error(discardedText(outcome));
+  return outcome === true;
 }
 
 /** Returns an error text if a part's WriteGuard refuses any write, which fails the transaction. */
@@ -92,7 +110,7 @@ function refusalOfParts(
 /** Returns an error text if the transaction has a write that a relay forbids. */
 function refusalOfRelays(context: ApplyContext, args: Args, commandOf: CommandOf): string | null {
   if (!hasRelayedPrefixes(context)) return null;
-  const isDependent = args.length(1) > 0;
+  const isDependent = args.length(1) > 0 || firstCommandAt(args) > 2;
   let refusal: string | null = null;
   forEachQueued(args, (opcode, queued, database) => {
     const spec = commandOf(opcode);

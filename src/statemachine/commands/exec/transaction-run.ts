@@ -18,7 +18,14 @@ import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/comman
 import { HeldReply } from '../../specs/held-reply.js';
 import { borrowedBytes } from '../../specs/reply-limit.js';
 import { readIfServed } from '../../specs/slot-guard.js';
-import { type CommandOf, giveLiteral, isLiteral, queuedCount, readQueued } from '../transaction.js';
+import {
+  type CommandOf,
+  firstCommandAt,
+  giveLiteral,
+  isLiteral,
+  queuedCount,
+  readQueued,
+} from '../transaction.js';
 import { BoundedTail } from './bounded-tail.js';
 
 export function discardedText(cause: string): string {
@@ -28,7 +35,7 @@ export function discardedText(cause: string): string {
 export class TransactionRun {
   private readonly queued = new Args(queuedCount);
   /** The index of the EXEC argument that holds the next command. */
-  private next = 2;
+  private next: number;
 
   /**
    * `writes` is the same object as `context`, typed so that it can change keys. It is null for a
@@ -39,7 +46,9 @@ export class TransactionRun {
     private readonly writes: ApplyContext | null,
     private readonly args: Args,
     private readonly commandOf: CommandOf,
-  ) {}
+  ) {
+    this.next = firstCommandAt(args);
+  }
 
   run(reply: ReplySink): void {
     const { keyspace, level } = this.context;
@@ -60,7 +69,7 @@ export class TransactionRun {
    */
   private runOneByOne(reply: ReplySink): void {
     const { args, context } = this;
-    reply.array(args.count - 2);
+    reply.array(args.count - this.next);
     while (this.next < args.count) {
       if (isLiteral(args, this.next) || context.keyspace.budget.admitsQueued(reply))
         this.runNext(reply);
@@ -71,7 +80,7 @@ export class TransactionRun {
   private runAtomically(reply: ReplySink): void {
     const { args, writes } = this;
     const tail = new BoundedTail(args, this.commandOf, this.queued);
-    if (this.isCertain(tail)) reply.array(args.count - 2);
+    if (this.isCertain(tail)) reply.array(args.count - this.next);
     else {
       const refusal = this.runOnTrial(tail, reply);
       if (refusal !== null) return reply.error(discardedText(refusal));
@@ -100,7 +109,7 @@ export class TransactionRun {
     const undoable =
       writes === null ? [] : [writes.keyspace.savepoints, writes.parts, scriptsOf(writes)];
     for (const each of undoable) each.beginUndoable();
-    held.array(this.args.count - 2);
+    held.array(this.args.count - this.next);
     let refusal: string | null;
     do refusal = this.refusalBeforeNext(tail, held) ?? this.tryNext(held);
     while (refusal === null && !this.isCertain(tail));

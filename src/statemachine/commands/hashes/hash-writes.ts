@@ -14,6 +14,7 @@ import { addInt64, type Int64, parseInt64 } from '../../bytes/numbers.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, notAnInteger, oneKey, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
+import { hashImportSpec } from './hash-import.js';
 import { type ChangedFields, changeHash, setField, shrinking, updateField } from './hash-values.js';
 
 const described = { group: 'hash', level: Level.hashes, flags: ['denyoom', 'fast'] } as const;
@@ -132,6 +133,7 @@ function hincrbyfloat(context: ApplyContext, args: Args, reply: ReplySink): void
 }
 
 export const hashWrites: readonly WriteSpec[] = [
+  hashImportSpec,
   writeSpec(
     200,
     'hset',

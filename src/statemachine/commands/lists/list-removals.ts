@@ -4,10 +4,8 @@ import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { chargeFor } from '../../keyspace/state/keyspace-state.js';
-import { HANDLE_BYTES } from '../../keyspace/trees/collection.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
-import { largerThanMemory, noAllowanceLeft } from '../../specs/apply-write.js';
+import { largerThanMemory } from '../../specs/apply-write.js';
 import { type ApplyContext, fewArguments, type WriteSpec } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
 import {
@@ -20,6 +18,7 @@ import {
   withKeyUses,
   writeSpec,
 } from '../../specs/spec-helpers.js';
+import { chargeMove, destinationRefusal } from '../../values/bulk-moves.js';
 import { countWithin, replyItem, replyItems } from '../../values/item-replies.js';
 import { checkMultiplePop, type Ends, multiplePopIn } from '../../values/multiple-pop.js';
 import { fitsMemory } from '../../values/tree-access.js';
@@ -36,7 +35,12 @@ import {
 const described = { group: 'list', level: Level.lists, flags: [] } as const;
 const notPositive = 'ERR value is out of range, must be positive';
 
-function removeRange(context: ApplyContext, list: ListItems, from: number, count: number): void {
+export function removeRange(
+  context: ApplyContext,
+  list: ListItems,
+  from: number,
+  count: number,
+): void {
   list.removeRange(from, count, (...part) => context.keyspace.dropNodes(...part));
 }
 
@@ -210,7 +214,7 @@ export function move(
   const { bytes, start, end } = lists.tree.nodes;
   const element = bytes.slice(start, end);
   const refusal = source === target ? null : moveRefusal(context, args, target, element.length);
-  if (refusal !== null) return reply.error(keyspace.budget.noteLimit(refusal));
+  if (refusal !== null) return reply.error(refusal);
   const { excess } = keyspace.overshoot;
   replyItem(keyspace, lists.tree, elements, reply);
   const take = (list: ListItems) => {
@@ -227,9 +231,7 @@ export function move(
   if (source === target) context.notify('l', fromStart ? 'lpop' : 'rpop', args, 1);
   // Growing the destination may have evicted the source list.
   else if (context.peek(args, 1) !== ABSENT) changeList(context, args, reply, take, shrinking);
-  // A script is charged as a whole.
-  if (context.level >= Level.movesWhenFull && !context.isFinishingScript)
-    keyspace.overshoot.charge(excess);
+  chargeMove(context, excess);
 }
 
 /** Returns an error text if there is no memory for moving an element of this length. */
@@ -239,12 +241,9 @@ function moveRefusal(
   target: number,
   length: number,
 ): string | null {
-  if (context.level < Level.movesWhenFull)
-    return fitsMemory(context, target, length) ? null : largerThanMemory;
-  // The element is stored already, so only a new key takes more memory.
-  if (target !== ABSENT || context.isAdmitted || context.isFinishingScript) return null;
-  const fits = context.keyspace.overshoot.hasRoomFor(chargeFor(args.length(2), HANDLE_BYTES), 1);
-  return fits ? null : noAllowanceLeft;
+  if (context.level >= Level.movesWhenFull) return destinationRefusal(context, args, target);
+  const fits = fitsMemory(context, target, length);
+  return fits ? null : context.keyspace.budget.noteLimit(largerThanMemory);
 }
 
 export const listRemovals: readonly WriteSpec[] = [

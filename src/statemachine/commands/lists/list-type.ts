@@ -13,6 +13,7 @@ import { arrayJson } from '../../values/json-members.js';
 import { newTree } from '../../values/tree-access.js';
 import type { ValueType } from '../../values/value-type.js';
 import { blockingListPops } from './blocking-pops.js';
+import { listMoves } from './list-moves.js';
 import { listReads } from './list-reads.js';
 import { chooseEncoding, Encoding, elements, listCode } from './list-values.js';
 import { listWrites } from './list-writes.js';
@@ -77,7 +78,7 @@ export const listType: ValueType = {
   code: listCode,
   name: 'list',
   level: Level.lists,
-  commands: [...listWrites, ...listReads, ...blockingListPops],
+  commands: [...listWrites, ...listReads, ...blockingListPops, ...listMoves],
   isQueue: true,
   hasOwnOrder: true,
   openMembers: (keyspace, record) => ({

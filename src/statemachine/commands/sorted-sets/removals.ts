@@ -60,7 +60,10 @@ function checkLimits(kind: RangeKind): WriteSpec['check'] {
   };
 }
 
-/** Replies with members from one end and removes them. Returns the event to report. */
+/**
+ * Replies with members from one end, or from the rank `from`, and removes them. Returns the event
+ * to report.
+ */
 export function takeMembers(
   context: ApplyContext,
   set: SortedSetItems,
@@ -68,10 +71,10 @@ export function takeMembers(
   count: number,
   form: MemberForm,
   reply: ReplySink,
+  from = isMax ? set.count - 1 : 0,
 ): string {
-  const from = isMax ? set.count - 1 : 0;
   replyMembers(context, set, { from, count, isReversed: isMax }, new MemberStrings(form), reply);
-  removeRange(context, set, isMax ? set.count - count : 0, count);
+  removeRange(context, set, isMax ? from + 1 - count : from, count);
   return isMax ? 'zpopmax' : 'zpopmin';
 }
 

@@ -16,6 +16,7 @@ import { changesOf } from '../../values/member-commands.js';
 import { newTree } from '../../values/tree-access.js';
 import type { JsonForm, MemberCommands, ValueType } from '../../values/value-type.js';
 import { blockingSortedSetPops } from './blocking-pops.js';
+import { memberMoves } from './member-moves.js';
 import { sortedSetRemovals } from './removals.js';
 import { parseScore } from './scores.js';
 import { sortedSetReads } from './sorted-set-reads.js';
@@ -143,6 +144,7 @@ export const sortedSetType: ValueType = {
     ...sortedSetReads,
     ...sortedSetRemovals,
     ...blockingSortedSetPops,
+    ...memberMoves,
     ...sortedSetResults,
   ],
   isQueue: true,

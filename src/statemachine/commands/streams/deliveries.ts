@@ -4,7 +4,12 @@ import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { type Consumer, type Group, noConsumer } from '../../keyspace/trees/stream-groups.js';
+import {
+  type Consumer,
+  type Group,
+  noConsumer,
+  type Pending,
+} from '../../keyspace/trees/stream-groups.js';
 import { ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../keyspace/trees/stream-items.js';
 import {
@@ -15,7 +20,6 @@ import {
   type WriteSpec,
 } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
-import { levelIf } from '../../specs/newer-options.js';
 import { limitedWrite } from '../../specs/reply-limit.js';
 import { withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { type RepliedEntry, replyEntries, replyPicked } from './entry-replies.js';
@@ -29,7 +33,8 @@ import {
   noGroup,
   pieceEntries,
 } from './group-values.js';
-import { type ReadOptions, readOptionsIn } from './read-options.js';
+import { levelOfOptions, type ReadOptions, readOptionsIn } from './read-options.js';
+import { numberLineBytes, ReadQuota } from './read-quota.js';
 import { idAt, invalidId } from './stream-id-arguments.js';
 import { streamCode, wallMs } from './stream-values.js';
 
@@ -47,6 +52,12 @@ interface Wanted {
 /** Writes the entries that were delivered from one stream. */
 type Delivered = (stream: StreamItems, reply: ReplySink) => void;
 
+/** Returns the first of these entries that the reply has room for (ReadQuota.admit). */
+type Limit = (
+  ids: readonly StreamId[],
+  extraBytes?: (id: StreamId, nth: number) => number,
+) => readonly StreamId[];
+
 function checkRead(args: Args, level: number): string | null {
   const options = readOptionsIn(args, 'xreadgroup', level);
   return typeof options === 'string' ? options : null;
@@ -63,21 +74,29 @@ function xreadgroup(context: ApplyContext, args: Args, reply: ReplySink): void {
     all.push(wanted);
   }
   const served: { key: number; write: Delivered }[] = [];
+  const quota = ReadQuota.of(options);
   for (const { key, after } of all) {
+    if (quota?.isSpent) break;
     const change = (stream: StreamItems, group: Group) => {
+      const limit: Limit = (found, extraBytes) => {
+        const ids = within(context.answerBytes, stream, found);
+        if (quota === null) return ids;
+        return ids.slice(0, quota.admit(stream, args.length(key), ids, extraBytes));
+      };
       const events: string[] = [];
       const consumer = findOrAddConsumer(context, stream, group, args.view(groupAt + 1), events);
       const deliverNext = options.claimMs === null ? deliver : claimAndDeliver;
       const write =
         after === null
-          ? deliverNext(context, stream, group, consumer, options)
-          : repeat(context, stream, group, consumer, after, options);
+          ? deliverNext(context, stream, group, consumer, options, limit)
+          : repeat(context, stream, group, consumer, after, options, limit);
       if (write !== null) served.push({ key, write });
       stream.groups.saveConsumer(group, consumer);
       return events;
     };
     changeGroup(context, args, reply, change, undefined, key, groupAt);
   }
+  if (quota !== null) context.keyspace.budget.visited(quota.steps);
   if (served.length === 0) return reply.nilArray();
   reply.nestedMap(served.length);
   for (const { key, write } of served) {
@@ -129,10 +148,12 @@ function deliver(
   group: Group,
   consumer: Consumer,
   { most, noAck }: ReadOptions,
+  limit: Limit,
 ): Delivered | null {
   const found = stream.ids(group.lastId + 1n, Math.min(most, entriesMax));
-  const ids = within(context.answerBytes, stream, found);
-  if (ids.length === 0) return null;
+  if (found.length === 0) return null;
+  const ids = limit(found);
+  if (ids.length === 0) return (_opened, reply) => reply.array(0);
   assignNew(context, stream, group, consumer, ids, noAck);
   const range = { first: ids[0]!, last: ids.at(-1)! };
   return (opened, reply) => replyEntries(context.keyspace, opened, range, reply);
@@ -145,22 +166,28 @@ function claimAndDeliver(
   group: Group,
   consumer: Consumer,
   { most, noAck, claimMs }: ReadOptions,
+  limit: Limit,
 ): Delivered | null {
   const { groups } = stream;
   const [nowMs, wanted] = [logTimeMs(context), Math.min(most, entriesMax)];
   const idle = idleEntries(stream, group, nowMs - claimMs!, wanted);
   const all = [...idle, ...stream.ids(group.lastId + 1n, wanted - idle.length)];
-  const ids = within(context.answerBytes, stream, all);
-  if (ids.length === 0) return null;
+  if (all.length === 0) return null;
+  // Redis treats an entry released by XNACK as delivered at Unix time 0.
+  const idleMsOf = (held: Pending) =>
+    held.consumer === noConsumer ? wallMs(context) : nowMs - held.deliveredMs;
+  const ids = limit(all, (id, nth) => {
+    if (nth >= idle.length) return 2 * numberLineBytes(0);
+    const held = groups.findPending(group, id)!;
+    return numberLineBytes(idleMsOf(held)) + numberLineBytes(held.deliveries);
+  });
   const entries = stream.pick(ids).map((entry, nth): RepliedEntry => {
     if (nth >= idle.length) return { ...entry, numbers: [0, 0n] };
     const held = groups.findPending(group, entry.id)!;
     const deliveries = incrementDeliveries(context, held.deliveries);
     groups.assign(group, { id: entry.id, deliveredMs: nowMs, deliveries }, held, consumer);
     consumer.activeMs = nowMs;
-    // Redis treats an entry released by XNACK as delivered at Unix time 0.
-    const idleMs = held.consumer === noConsumer ? wallMs(context) : nowMs - held.deliveredMs;
-    return { ...entry, numbers: [idleMs, held.deliveries] };
+    return { ...entry, numbers: [idleMsOf(held), held.deliveries] };
   });
   const fresh = ids.slice(idle.length);
   if (fresh.length > 0) assignNew(context, stream, group, consumer, fresh, noAck);
@@ -221,10 +248,11 @@ function repeat(
   consumer: Consumer,
   last: StreamId,
   { most }: ReadOptions,
+  limit: Limit,
 ): Delivered {
   const { groups } = stream;
   const ids = groups.idsOf(group, consumer.number, last + 1n, Math.min(most, entriesMax));
-  const picked = stream.pick(within(context.answerBytes, stream, ids));
+  const picked = stream.pick(limit(ids));
   for (const { id, block } of picked) {
     if (block < 0) continue;
     const pending = groups.findPending(group, id)!;
@@ -303,12 +331,9 @@ const xreadgroupSpec: WriteSpec = {
       summary:
         'Delivers entries to a consumer in a group, and can block (timeout in milliseconds).',
       syntax:
-        'GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] ' +
-        'STREAMS key [key ...] id [id ...]',
-      levelOf: levelIf((args) => {
-        const options = readOptionsIn(args, 'xreadgroup');
-        return typeof options !== 'string' && options.claimMs !== null;
-      }),
+        'GROUP group consumer [COUNT count] [MAXCOUNT maxcount] [MAXSIZE maxsize] ' +
+        '[BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]',
+      levelOf: (args) => levelOfOptions(args, 'xreadgroup'),
       isQuick: (args) => {
         const options = readOptionsIn(args, 'xreadgroup');
         if (typeof options === 'string') return true;

@@ -1,5 +1,5 @@
 /** Parses the arguments of XREAD and XREADGROUP. */
-import { Level, newestLevel } from '../../../levels.js';
+import { firstLevel, Level, newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 
@@ -23,6 +23,9 @@ export function isFeed(args: Args, index: number): boolean {
 export interface ReadOptions {
   /** Maximum number of entries of each stream. */
   readonly most: number;
+  /** MAXCOUNT and MAXSIZE, which limit the whole reply (read-quota.ts). Infinite if absent. */
+  readonly totalMax: number;
+  readonly bytesMax: number;
   /** How long to wait for entries: 0 means forever, and null means don't block. */
   readonly blockMs: number | null;
   /** The index of the group's name, which the consumer's name follows, or 0 for XREAD. */
@@ -47,6 +50,8 @@ export function readOptionsIn(
 ): ReadOptions | string {
   const isGroup = command === 'xreadgroup';
   let most = Number.POSITIVE_INFINITY;
+  let totalMax = Number.POSITIVE_INFINITY;
+  let bytesMax = Number.POSITIVE_INFINITY;
   let blockMs: number | null = null;
   let groupAt = 0;
   let noAck = false;
@@ -64,7 +69,11 @@ export function readOptionsIn(
     } else if (more > 0 && args.is(at, 'STREAMS')) {
       if (more % 2 !== 0) return unbalanced(isGroup);
       if (isGroup && groupAt === 0) return 'ERR Missing GROUP option for XREADGROUP';
-      return { most, blockMs, groupAt, noAck, claimMs, keysAt: at + 1, keyCount: more / 2 };
+      if (Number.isFinite(most) && totalMax < most)
+        return 'ERR MAXCOUNT must be greater than or equal to COUNT';
+      most = Math.min(most, totalMax);
+      const [keysAt, keyCount] = [at + 1, more / 2];
+      return { most, totalMax, bytesMax, blockMs, groupAt, noAck, claimMs, keysAt, keyCount };
     } else if (more > 1 && args.is(at, 'GROUP')) {
       if (!isGroup) return onlyForGroups('GROUP');
       groupAt = at + 1;
@@ -77,9 +86,30 @@ export function readOptionsIn(
     } else if (args.is(at, 'NOACK')) {
       if (!isGroup) return onlyForGroups('NOACK');
       noAck = true;
+    } else if (more > 0 && isQuotaOption(args, at) && level >= Level.movesWhenFull) {
+      const name = args.text(at).toUpperCase();
+      const limit = integerAt(args, ++at);
+      if (limit === null) return notAnInteger;
+      if (limit <= 0) return `ERR ${name} must be a positive integer`;
+      if (name === 'MAXCOUNT') totalMax = limit;
+      else bytesMax = limit;
     } else return syntaxError;
   }
   return syntaxError;
+}
+
+const isQuotaOption = (args: Args, at: number) => args.is(at, 'MAXCOUNT') || args.is(at, 'MAXSIZE');
+
+export function hasQuota({ totalMax, bytesMax }: ReadOptions): boolean {
+  return Number.isFinite(totalMax) || Number.isFinite(bytesMax);
+}
+
+/** Returns the level that the options need. Invalid ones get an error at any level. */
+export function levelOfOptions(args: Args, command: 'xread' | 'xreadgroup'): number {
+  const options = readOptionsIn(args, command);
+  if (typeof options === 'string') return firstLevel;
+  if (hasQuota(options)) return Level.movesWhenFull;
+  return options.claimMs === null ? firstLevel : Level.redis8Options;
 }
 
 function unbalanced(isGroup: boolean): string {

@@ -20,7 +20,8 @@ import {
   withKeyUses,
 } from '../../specs/spec-helpers.js';
 import { after, type EntryRange, replyEntries } from './entry-replies.js';
-import { isFeed, type ReadOptions, readOptionsIn } from './read-options.js';
+import { isFeed, levelOfOptions, type ReadOptions, readOptionsIn } from './read-options.js';
+import { idsFrom, ReadQuota } from './read-quota.js';
 import { idAt, intervalEnd, intervalStart, invalidId } from './stream-id-arguments.js';
 import { openStream, streamCode } from './stream-values.js';
 
@@ -125,7 +126,7 @@ export function replyNews(
   keyspace: StreamedView,
   recordOf: RecordOf,
   args: Args,
-  { keysAt, most }: ReadOptions,
+  options: ReadOptions,
   ids: readonly StreamId[],
   reply: ReplySink,
 ): boolean {
@@ -136,14 +137,23 @@ export function replyNews(
     keyspace.openTree(record, stream);
     return true;
   };
-  const served = ids
-    .map((id, nth) => ({ key: keysAt + nth, id }))
-    .filter(({ key, id }) => isOpen(key) && stream.lastId > id && stream.newestId > id);
+  const quota = ReadQuota.of(options);
+  const served: { key: number; id: StreamId; most: number }[] = [];
+  for (let nth = 0; nth < ids.length && !quota?.isSpent; nth++) {
+    const key = options.keysAt + nth;
+    const id = ids[nth]!;
+    if (!isOpen(key) || stream.lastId <= id || stream.newestId <= id) continue;
+    const most =
+      quota?.admit(stream, args.length(key), idsFrom(stream, id + 1n, options.most)) ??
+      options.most;
+    served.push({ key, id, most });
+  }
+  if (quota !== null) keyspace.budget.visitedForReply(quota.steps);
   if (served.length === 0) return false;
   // Allow one piece per stream, since larger results are streamed.
   replyLimited(keyspace, served.length * agreedLimits.streamedPieceBytes, reply, (sink) => {
     sink.nestedMap(served.length);
-    for (const { key, id } of served) {
+    for (const { key, id, most } of served) {
       // Open this stream again, because the shared object has opened others since.
       isOpen(key);
       sink.nested();
@@ -197,7 +207,10 @@ export const streamReads: readonly ReadSpec[] = [
       keys: keysOfRead,
       complexity: 'O(N) with N returned entries.',
       summary: 'Reads stream entries after the given IDs, and can block (timeout in milliseconds).',
-      syntax: '[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]',
+      syntax:
+        '[COUNT count] [MAXCOUNT maxcount] [MAXSIZE maxsize] [BLOCK milliseconds] ' +
+        'STREAMS key [key ...] id [id ...]',
+      levelOf: (args) => levelOfOptions(args, 'xread'),
     },
     xread,
   ),

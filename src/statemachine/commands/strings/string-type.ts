@@ -7,6 +7,7 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import type { KeyspaceView, StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldValue } from '../../keyspace/state/streamed-reads.js';
 import { DumpWriter, dumpedLength, dumpedString, dumpOf } from '../../payloads/dump-format.js';
+import { bitmapKind, readBitmap } from '../../payloads/roaring.js';
 import { copyValue } from '../../specs/key-access.js';
 import { bulkHeader, lineEnd, ReplyOfValue, sendLong } from '../../values/streamed-replies.js';
 import type { ValueType } from '../../values/value-type.js';
@@ -95,7 +96,8 @@ export const stringType: ValueType = {
   ],
   encodingOf,
   dump,
-  dumpKinds: [stringKind],
-  restore: (payload) => payload.string(),
-  restoredBytes: (payload) => payload.stringBytes(),
+  dumpKinds: [stringKind, bitmapKind],
+  restore: (payload) => (payload.kind === bitmapKind ? readBitmap(payload) : payload.string()),
+  restoredBytes: (payload) =>
+    payload.kind === bitmapKind ? Math.max(0, payload.length()) : payload.stringBytes(),
 };
