@@ -71,6 +71,10 @@ const notQueued: ReadonlySet<string> = new Set([
   'reset',
 ]);
 
+/** A subcommand such as HIMPORT DISCARD is queued, although it has one of those names. */
+const isQueuedByMulti = ({ name, container }: AnySpec) =>
+  container !== undefined || !notQueued.has(name);
+
 /**
  * Returns whether the group's refusal stops MULTI from queueing the command. Transient refusals
  * don't, because EXEC waits them out, for example until there is a leader. A follower only
@@ -191,7 +195,7 @@ export class Dispatcher {
     // PUBLISH waits while subscribers or other nodes can't keep up. Inside MULTI, it waits here,
     // before it is queued, because EXEC can't pause halfway.
     if (this.parts.publishers.holds(client, spec, args)) return 'wait';
-    if (client.session.queued !== null && !notQueued.has(spec.name)) {
+    if (client.session.queued !== null && isQueuedByMulti(spec)) {
       return this.enqueue(client, spec, args);
     }
     // This wait ends early if the client's input buffer fills up too (see RespConnection).
@@ -235,7 +239,7 @@ export class Dispatcher {
       this.parts.usage.rejected(spec);
       return this.replyError(client, error);
     }
-    const isQueued = session.queued !== null && !notQueued.has(spec.name);
+    const isQueued = session.queued !== null && isQueuedByMulti(spec);
     if (isQueued && kind === 'moved') return this.enqueue(client, spec, args, error);
     return this.refuse(client, error, spec);
   }

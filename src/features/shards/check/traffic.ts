@@ -81,7 +81,7 @@ export class Traffic implements CommandObserver {
     if (isExec(spec)) this.transaction(client);
     else this.command(client, spec, args);
     if (spec.name === 'watch') this.watch(client, spec, args);
-    else if (isExec(spec) || ['unwatch', 'discard', 'reset'].includes(spec.name)) {
+    else if (isExec(spec) || ['unwatch', 'discard', 'reset'].includes(fullName(spec))) {
       this.watches.delete(client);
     }
   }
