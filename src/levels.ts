@@ -321,6 +321,10 @@ const table = {
    * invalidate. SET has the option RELAYED.
    */
   pairedRelays: 16,
+  /** BLESS protects a key of any type from eviction. */
+  blessedKeys: 16,
+  /** Set members can have their own TTLs. */
+  memberTtls: 16,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

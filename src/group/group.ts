@@ -296,10 +296,11 @@ export interface KeyspaceInfo {
   /** The number and counted size of the keys that are never evicted, regardless of the policy. */
   readonly protectedKeys: number;
   readonly protectedBytes: number;
+  readonly blessedKeys: number;
   /** The charges of all keys that the current policy may not evict. */
   readonly unevictableBytes: number;
   readonly expired: number;
-  /** Number of hash fields that have expired. */
+  /** Number of hash fields and set members that have expired. */
   readonly expiredMembers: number;
   /**
    * How many keys and fields have expired in the background rather than during a command, since

@@ -167,6 +167,7 @@ export class StateReport implements GroupReport {
       expired: keyspace.stats.expired,
       expiredMembers: keyspace.stats.expiredMembers,
       activelyExpired: keyspace.stats.activelyExpired,
+      blessedKeys: keyspace.stats.blessedKeys,
       activelyExpiredMembers: keyspace.stats.activelyExpiredMembers,
       evicted: keyspace.stats.evicted,
       evictedWithoutTtl: keyspace.stats.evictedWithoutTtl,

@@ -44,6 +44,7 @@ const ofAnyKey: ReadonlySet<string> = new Set([
   'evicted',
   'persist',
   'hexpired',
+  'sexpired',
 ]);
 /** Events that create or remove a key, after which its whole state is sent. */
 const replacing: ReadonlySet<string> = new Set(['new', 'del', 'expired', 'evicted']);

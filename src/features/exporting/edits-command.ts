@@ -152,18 +152,32 @@ class EditBatch {
     const dueMs = keyspace.dueMs(record);
     const isString = !isTree(keyspace.typeOf(record));
     const wallMs = dueMs === 0 ? 0 : Math.round(dueMs + keyspace.wallAheadMs);
-    this.begin(isString ? 'string' : 'dump', now, database, key, wallMs);
+    this.begin(
+      isString ? 'string' : 'dump',
+      now,
+      database,
+      key,
+      wallMs,
+      keyspace.isBlessed(record) ? ' blessed' : '',
+    );
     this.bytes += keyspace.valueSize(record);
     if (isString) replyRange(keyspace, record, 0, keyspace.valueLength(record), encoded);
     else typeOfValue(keyspace, record).dump(keyspace, record, encoded);
   }
 
-  private begin(form: string, { index }: Position, database: number, key: Buffer, due: number) {
+  private begin(
+    form: string,
+    { index }: Position,
+    database: number,
+    key: Buffer,
+    due: number,
+    marks = '',
+  ) {
     const { encoded } = this;
     this.count++;
     this.bytes += key.length;
     encoded.array(3);
-    encoded.text(`${form} ${index} ${database} ${BigInt(due)}`);
+    encoded.text(`${form} ${index} ${database} ${BigInt(due)}${marks}`);
     encoded.bulk(key, 0, key.length);
   }
 }

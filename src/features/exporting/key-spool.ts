@@ -3,10 +3,11 @@
  * each entry starts with the key's record number and the round in which it was written. Only the
  * entry from a record's last round goes into the RDB file. An entry consists of:
  *
- *   record u32, round u8, database u8, length of the rest f64, expiry, RDB type, key, value
+ *   record u32, round u8, database u8, length of the rest f64, expiry, blessing, RDB type, key, value
  */
 import type { FileHandle } from 'node:fs/promises';
 import { Code } from '../../move/rdb/codes.js';
+import { expiringMembersKind } from '../../move/rdb/targets.js';
 import {
   dumpedLength,
   dumpedString,
@@ -26,6 +27,7 @@ export interface SpooledKey {
   readonly key: Uint8Array;
   /** Unix time in ms, or 0. */
   readonly dueMs: number;
+  readonly isBlessed: boolean;
 }
 
 export class KeySpool {
@@ -90,9 +92,10 @@ export class KeySpool {
   }
 
   private beginRecord(kind: number): void {
-    const { record, round, database, key, dueMs } = this.keys[this.nextKey++]!;
+    const { record, round, database, key, dueMs, isBlessed } = this.keys[this.nextKey++]!;
     const due = dueMs === 0 ? [] : [Uint8Array.of(Code.dueMs), dumpedTime(dueMs)];
-    const parts = [...due, Uint8Array.of(kind), ...dumpedString(key)];
+    const codes = isBlessed ? Uint8Array.of(Code.blessed, kind) : Uint8Array.of(kind);
+    const parts = [...due, codes, ...dumpedString(key)];
     const valueBytes = this.payloadBytes - 1 - footerBytes;
     const head = Buffer.allocUnsafe(headBytes);
     head.writeUInt32LE(record);
@@ -103,7 +106,8 @@ export class KeySpool {
       6,
     );
     for (const part of [head, ...parts]) this.add(part);
-    this.kindMax = Math.max(this.kindMax, kind);
+    // Blessings need the same RDB version as sets whose members expire.
+    this.kindMax = Math.max(this.kindMax, isBlessed ? expiringMembersKind : kind);
   }
 
   private add(part: Uint8Array): void {

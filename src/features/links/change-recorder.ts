@@ -27,18 +27,22 @@ export interface ChangeRecorderParts {
  * themselves, and the other cluster expires its own copies.
  */
 const ignored: ReadonlySet<EventClass> = new Set(['m', 'n', 'x']);
-/** The expiry of hash fields is ignored too, but its event is in the hash class rather than `x`. */
-const fieldsExpired = 'hexpired';
+/** The expiry of members is ignored too, but its events are in their type's class, not in `x`. */
+const membersExpired: ReadonlySet<string> = new Set(['hexpired', 'sexpired']);
 /**
  * Events that don't require resending the whole value even if they name no members. They only
- * change an expiry time or add a stream consumer, or they follow an event that already named the
- * members.
+ * change an expiry time or a blessing, or add a stream consumer, or they follow an event that
+ * already named the members.
  */
 const withoutValue: ReadonlySet<string> = new Set([
   'expire',
   'hexpire',
   'hpersist',
   'hdel',
+  'sexpire',
+  'spersist',
+  'bless',
+  'unbless',
   'xtrim',
   'xgroup-createconsumer',
 ]);
@@ -156,7 +160,7 @@ export class ChangeRecorder implements KeyListener {
     end: number,
     database: number,
   ): void {
-    if (ignored.has(kind) || name === fieldsExpired) return;
+    if (ignored.has(kind) || membersExpired.has(name)) return;
     if (kind === 'e' && !this.moving.some((prefix) => startsWith(bytes, start, end, prefix)))
       return;
     // A command that needs space may evict a key, or delete a hash whose last fields have expired,

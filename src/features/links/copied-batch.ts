@@ -8,7 +8,7 @@ import type { Reply } from '../../resp/reply.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { DATABASES_MAX, KEY_BYTES_MAX } from '../../statemachine/api/keys.js';
 import { Form, memberCommands, startsWith } from '../../statemachine/api/links.js';
-import { typeOfDump } from '../../statemachine/api/values.js';
+import { levelOfValue, typeOfDump } from '../../statemachine/api/values.js';
 
 /**
  * Matches the first element: the form's letter, the database and the expiry time, as in `s 0 0`.
@@ -45,7 +45,7 @@ function isValue(form: string, value: Reply): boolean {
 
 /** Returns the cluster level that is needed to store a value that has passed `isValue`. */
 function levelOf(form: string, value: Reply): number {
-  if (form === Form.dump) return typeOfDump(value as Buffer)!.level;
+  if (form === Form.dump) return levelOfValue(value as Buffer);
   const commands = form === Form.members ? (value as readonly (readonly Buffer[])[]) : [];
   const levels = commands.map(([name]) => specByName(String(name))?.level ?? firstLevel);
   return levels.reduce((one, other) => Math.max(one, other), firstLevel);

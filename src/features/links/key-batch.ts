@@ -128,7 +128,8 @@ export class KeyBatch {
 function marksOf(keyspace: StreamedView, record: number): string {
   const kept = keyspace.protection(record) === Protection.waitedFor ? ` ${Mark.kept}` : '';
   const imposed = isImposed(keyspace.deadline(record)) ? ` ${Mark.imposed}` : '';
-  return kept + imposed + (keyspace.isMarkedReloadable(record) ? ` ${Mark.reloadable}` : '');
+  const reloadable = keyspace.isMarkedReloadable(record) ? ` ${Mark.reloadable}` : '';
+  return kept + imposed + reloadable + (keyspace.isBlessed(record) ? ` ${Mark.blessed}` : '');
 }
 
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

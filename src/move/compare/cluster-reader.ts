@@ -26,11 +26,11 @@ export class ClusterReader {
 
   /**
    * Sends each command to the shard that owns its key, and returns the replies in order. The key
-   * must be the first argument, or the second for XINFO.
+   * must be the first argument, or the second for XINFO and BLESS.
    */
   async ask(database: number, commands: readonly (readonly Word[])[]): Promise<Reply[]> {
     const owners = commands.map((words) =>
-      this.destination.ownerOf(words[words[0] === 'XINFO' ? 2 : 1]!),
+      this.destination.ownerOf(words[words[0] === 'XINFO' || words[0] === 'BLESS' ? 2 : 1]!),
     );
     const replies = await Promise.all(
       this.shards.map((shard, nth) =>

@@ -12,6 +12,7 @@ export interface Edit {
   readonly database: number;
   /** Unix time in ms at which the key expires, or 0. */
   readonly due: string;
+  readonly isBlessed: boolean;
   readonly key: Buffer;
   readonly value: Reply;
 }
@@ -32,9 +33,10 @@ export function readBatch(reply: Reply): EditBatch {
   // The position ends with a log index. If `-NUMBER` follows, that entry was only partly read.
   const [, index, changeNumber] = /:(\d+)(-\d+)?$/.exec(position)!;
   const edits = (items as readonly (readonly Reply[])[]).map(([line, key, value]): Edit => {
-    const [form, at, database, due] = String(line).split(' ');
+    const [form, at, database, due, ...marks] = String(line).split(' ');
     const numbers = { index: Number(at), database: Number(database) };
-    return { form: form as Edit['form'], ...numbers, due: due!, key: key as Buffer, value: value! };
+    const facts = { due: due!, isBlessed: marks.includes('blessed') };
+    return { form: form as Edit['form'], ...numbers, ...facts, key: key as Buffer, value: value! };
   });
   const isComplete = String(complete) === '1';
   return {

@@ -9,7 +9,7 @@ import type { Operator } from '../../admin/operator.js';
 import { readBackup } from '../../admin/restore/restore.js';
 import { indexNameOf, indexPrefix } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
-import { writeRdb } from '../rdb/rdb-writer.js';
+import { blessingPart, writeRdb } from '../rdb/rdb-writer.js';
 import { shownKey, withDatabase } from '../rdb/shown-key.js';
 import type { TargetName } from '../rdb/targets.js';
 import { keyIn, type Thing, type Verdict } from '../verdict/verdict.js';
@@ -29,6 +29,9 @@ export const laterVersionAdvice = 'If the server can read them, specify its vers
 const partsAdvice =
   'If the target runs Redis 8.8, use --for redis8.8 to export complete streams. Otherwise, let ' +
   'consumers claim the released entries, and wait until IDMP has forgotten its messages.';
+const blessingAdvice =
+  'If the target runs Redis 8.12, use --for redis8.12 to export the blessings. Otherwise, remove ' +
+  'them with BLESS CLEAR.';
 
 /** Identifies, in a verdict, a key that was exported without some of its parts. */
 export const partsOfKey = (database: number, key: Uint8Array | string): Thing => ({
@@ -44,7 +47,11 @@ export function loseParts(
   parts: readonly string[],
 ): void {
   const line = withDatabase(`'${shownKey(key)}' is missing ${parts.join(', and ')}`, database);
-  verdict.lose(partsOfKey(database, key), line, partsAdvice);
+  verdict.lose(
+    partsOfKey(database, key),
+    line,
+    parts.includes(blessingPart) ? blessingAdvice : partsAdvice,
+  );
 }
 
 /** Describes how many keys the target is missing or has only in part. */

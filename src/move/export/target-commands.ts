@@ -3,11 +3,14 @@
  * and keeps track of the keys that the target can't receive.
  */
 import { newerParts, releasedConsumer } from '../../statemachine/api/payloads.js';
+import { blessing } from '../blessings.js';
 import type { Command } from '../psync/keys-and-changes.js';
-import { leftOutLine, payloadOf } from '../rdb/rdb-writer.js';
+import { leftOutLine, lostBlessing, payloadOf } from '../rdb/rdb-writer.js';
 import {
   expiringFieldsKind,
+  expiringMembersKind,
   releasedEntriesKind,
+  type Target,
   type TargetName,
   targetNamed,
 } from '../rdb/targets.js';
@@ -20,6 +23,7 @@ type KeyName = readonly [database: number, key: Buffer];
 
 export class TargetCommands {
   readonly verdict: Verdict;
+  private readonly server: Target;
   /** Keys whose edits are dropped until their whole state arrives. */
   private readonly needed = new Map<string, KeyName>();
   /** Keys that were left out and have changed since, so the target may now be able to read them. */
@@ -30,6 +34,7 @@ export class TargetCommands {
     onLoss: (line: string) => void,
   ) {
     this.verdict = new Verdict(onLoss);
+    this.server = targetNamed(target)!;
   }
 
   /** The keys whose full state must be requested from the cluster. */
@@ -58,7 +63,7 @@ export class TargetCommands {
   }
 
   commandsFor(edit: Edit): readonly Command[] {
-    const { form, database, key, due, value } = edit;
+    const { form, database, key, due, isBlessed, value } = edit;
     if (form === 'flushall' || form === 'flushdb') {
       this.forgetLosses(form === 'flushdb' ? database : undefined);
       return [[form.toUpperCase()]];
@@ -66,7 +71,8 @@ export class TargetCommands {
     if (form === 'edit') return this.edited(edit);
     if (this.needed.size > 0) this.needed.delete(idOf(edit));
     const { payload, lost = [] } = form === 'dump' ? payloadOf(this.target, value as Buffer) : {};
-    if (lost.length > 0) loseParts(this.verdict, database, key, lost);
+    const parts = payload === null ? [] : [...lost, ...lostBlessing(this.server, isBlessed)];
+    if (parts.length > 0) loseParts(this.verdict, database, key, parts);
     else this.verdict.resolve(partsOfKey(database, key));
     if (payload === null) {
       this.verdict.lose(
@@ -77,9 +83,13 @@ export class TargetCommands {
       return [['DEL', key]];
     }
     this.verdict.resolve(keyIn(database, key));
-    if (payload !== undefined) return [['RESTORE', key, due, payload, 'REPLACE', 'ABSTTL']];
     if (form === 'gone') return [['DEL', key]];
-    return [['SET', key, value as Buffer, ...(due === '0' ? [] : ['PXAT', due])]];
+    const command =
+      payload === undefined
+        ? ['SET', key, value as Buffer, ...(due === '0' ? [] : ['PXAT', due])]
+        : ['RESTORE', key, due, payload, 'REPLACE', 'ABSTTL'];
+    // Both commands keep the blessing of the key that they replace, so that may have to be cleared.
+    return this.server.hasBless ? [command, blessing(key, isBlessed)] : [command];
   }
 
   private edited(edit: Edit): readonly Command[] {
@@ -101,12 +111,16 @@ export class TargetCommands {
   /** Rewrites a command for the target. Returns null if the target has no equivalent. */
   private readable(database: number, words: readonly Buffer[]): readonly Command[] | null {
     const name = String(words[0]);
-    const { isValkey, kindMax } = targetNamed(this.target)!;
+    const { isValkey, kindMax } = this.server;
     if (name === 'hsetex') {
       // The cluster always sends `hsetex key PXAT time FIELDS 1 field value`.
       const [, key, , time, , , field, value] = words as readonly Buffer[];
       const expire = ['HPEXPIREAT', key!, time!, 'FIELDS', '1', field!];
       return kindMax >= expiringFieldsKind ? [['HSET', key!, field!, value!], expire] : null;
+    }
+    if (name === 'saddex' && kindMax < expiringMembersKind) {
+      // The cluster always sends `saddex key [PXAT time] MEMBERS 1 member`.
+      return String(words[2]) === 'PXAT' ? null : [['SADD', words[1]!, words.at(-1)!]];
     }
     // Downgrade stream commands for older servers that lack idempotent producers and XNACK.
     if ((name === 'xidmprecord' || name === 'xnack') && kindMax < releasedEntriesKind) {

@@ -13,6 +13,7 @@ const names = [
   'ttlMs',
   'noEvict',
   'reloadable',
+  'blessed',
 ] as const;
 
 const spellings: ReadonlyMap<string, string> = new Map([

@@ -6,6 +6,7 @@
 import { limits } from '../../limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
+import { blessing, lacksKey } from '../blessings.js';
 import { moveLimits } from '../limits.js';
 import { shownKey } from '../rdb/shown-key.js';
 
@@ -76,13 +77,23 @@ export class KeySender {
   }
 
   /** Sends the command that sets a key, and resolves when the next one can be sent. */
-  set(source: Source, command: readonly Word[]): Promise<void> {
+  set(source: Source, command: readonly Word[], { isBlessed = false } = {}): Promise<void> {
     let bytes = 0;
     for (const word of command) bytes += word.length;
-    const reply = this.send(command);
+    const reply = isBlessed ? this.setBlessed(command) : this.send(command);
     // `settle` rethrows a failure in order. Until then, avoid an unhandled rejection.
     reply.catch(() => {});
     return this.add({ source, bytes, reply });
+  }
+
+  /** Only blesses the key if the command has set it, and hasn't kept an existing one. */
+  private async setBlessed(command: readonly Word[]): Promise<Reply> {
+    const reply = await this.send(command);
+    if (reply === null || reply instanceof Error) return reply;
+    const blessed = await this.send(blessing(command[1]!, true));
+    return lacksKey(blessed)
+      ? new Error('it expired or was evicted before it could be blessed')
+      : blessed;
   }
 
   /** Counts a key that cannot be set. */

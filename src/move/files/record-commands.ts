@@ -65,13 +65,16 @@ function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
   }
 }
 
-function isSet(fields: Fields, name: 'noEvict' | 'reloadable'): boolean {
+function isSet(fields: Fields, name: 'noEvict' | 'reloadable' | 'blessed'): boolean {
   const text = String(fields[name] ?? '')
     .trim()
     .toLowerCase();
   if (text === 'true' || text === 'false' || text === '') return text === 'true';
   throw new Error(`${name} must be true or false`);
 }
+
+/** Returns true if the key of a record must be blessed. Throws like commandIn(). */
+export const isBlessedIn = (given: Fields) => isSet(withKnownNames(given), 'blessed');
 
 /**
  * Returns the command that sets the key of a record. Throws an Error that explains what is wrong

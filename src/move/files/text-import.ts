@@ -11,7 +11,7 @@ import { decoderOf } from './encodings.js';
 import type { FileImport, ImportOptions } from './file-import.js';
 import type { FileRecord } from './file-records.js';
 import type { KeySender } from './key-sender.js';
-import { commandIn } from './record-commands.js';
+import { commandIn, isBlessedIn } from './record-commands.js';
 
 export class TextImport implements FileImport {
   private readonly records: AnyRecords;
@@ -50,11 +50,14 @@ export class TextImport implements FileImport {
     const { sender } = this;
     if (typeof fields === 'string') return sender.refuse({ line }, fields);
     let command: ReturnType<typeof commandIn>;
+    let isBlessed: boolean;
     try {
       command = commandIn(fields, sender.keepsKnown);
+      isBlessed = isBlessedIn(fields);
     } catch (error) {
       return sender.refuse({ line }, (error as Error).message);
     }
-    if (this.options.isWanted(bytesOf(command[1]!))) await sender.set({ line }, command);
+    if (this.options.isWanted(bytesOf(command[1]!)))
+      await sender.set({ line }, command, { isBlessed });
   }
 }

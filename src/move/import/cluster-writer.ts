@@ -33,12 +33,13 @@ export class ClusterWriter {
 
   /**
    * Returns the reply, which may be an error. FLUSHDB and FUNCTION go to all shards. Any other
-   * command is routed by its first argument, or by its first key if it is EVAL.
+   * command is routed by its first argument, or by its first key if it is EVAL or BLESS.
    */
   write(words: readonly Word[]): Promise<Reply> {
     const [name] = words;
     if (name === 'FLUSHDB' || name === 'FUNCTION') return this.atAll((shard) => shard.write(words));
-    return this.shards[this.destination.ownerOf(words[name === 'EVAL' ? 3 : 1]!)]!.write(words);
+    const keyAt = name === 'EVAL' ? 3 : name === 'BLESS' ? 2 : 1;
+    return this.shards[this.destination.ownerOf(words[keyAt]!)]!.write(words);
   }
 
   /** Like `write`, but also accepts SELECT, which sets the database for later writes. */

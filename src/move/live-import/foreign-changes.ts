@@ -18,9 +18,9 @@ const entriesMax = 10_000;
 /** The time after which an unresponsive node is skipped when looking for earlier changes. */
 const answerMs = 5000;
 /** Events that no client causes. */
-const withoutClients = new Set(['expired', 'hexpired', 'evicted']);
+const withoutClients = new Set(['expired', 'hexpired', 'sexpired', 'evicted']);
 /** Events that the import causes too. An application that writes will also cause other events. */
-const ofImports = new Set(['restore', 'del', 'flushdb', ...withoutClients]);
+const ofImports = new Set(['restore', 'bless', 'unbless', 'del', 'flushdb', ...withoutClients]);
 
 export class ForeignChanges {
   constructor(

@@ -62,13 +62,26 @@ return at > #ARGV`;
  */
 export const repeatMark = 'tgcache:import-repeats';
 
-const ofFieldExpiry: ReadonlySet<Word> = new Set(['hpexpireat', 'hpersist', 'hsetex']);
+const ofFieldExpiry: ReadonlySet<Word> = new Set([
+  'hpexpireat',
+  'hpersist',
+  'hsetex',
+  'spexpireat',
+  'spersist',
+  'saddex',
+]);
 /**
  * After these commands, the script checks that the key still exists, and otherwise the value is
  * copied again. They may delete the key here but not at the source. For example, Valkey and older
  * versions of RedisJSON keep a document whose last member is deleted.
  */
-const mayDeleteKey: ReadonlySet<Word> = new Set(['pexpireat', 'json.del', 'json.forget']);
+const mayDeleteKey: ReadonlySet<Word> = new Set([
+  'pexpireat',
+  'spexpireat',
+  'saddex',
+  'json.del',
+  'json.forget',
+]);
 const wordsAtOnce = 5000;
 const bytesAtOnce = 4 * 1024 * 1024;
 

@@ -13,7 +13,13 @@ import { typeOfDump, typeOfValue } from '../../statemachine/api/values.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import { Code } from './codes.js';
 import { shownKey, withDatabase } from './shown-key.js';
-import { moduleWords, type Target, type TargetName, targetNamed } from './targets.js';
+import {
+  expiringMembersKind,
+  moduleWords,
+  type Target,
+  type TargetName,
+  targetNamed,
+} from './targets.js';
 
 /** Output is buffered until it reaches this size. */
 const pieceBytes = 64 * 1024;
@@ -87,10 +93,10 @@ export class RdbFile {
 
 /** Explains why a target cannot read this payload of DUMP. */
 export function leftOutLine(database: number, key: Uint8Array, payload: Uint8Array): string {
-  const module = typeOfDump(payload)?.module;
+  const { module, name } = typeOfDump(payload) ?? {};
   const why =
     module === undefined
-      ? "has expiring fields, which that server version doesn't support"
+      ? `has expiring ${name === 'set' ? 'members' : 'fields'}, which that server version doesn't support`
       : `needs the module ${module}: if the server has it, add +${moduleWords[module]} to --for`;
   return withDatabase(`'${shownKey(key)}' ${why}`, database);
 }
@@ -101,6 +107,7 @@ const firstVersion = 10;
 
 /** Returns the file header of the oldest RDB version that supports type codes up to `kindMax`. */
 export function headerFor(kindMax: number): Uint8Array {
+  if (kindMax >= expiringMembersKind) return latin1Bytes(targetNamed('redis8.12')!.header);
   const later = kindsByVersion.filter((kind) => kind < kindMax).length;
   return latin1Bytes(`REDIS00${firstVersion + later}`);
 }
@@ -129,15 +136,18 @@ function* keyParts(
       const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
       const dumped = dumpOfRecord(machine, record);
       const { payload, lost } = readableBy(target, dumped);
-      if (lost.length > 0) onReduced(database, key, lost);
       if (payload === null) {
         onLeftOut(database, key, leftOutLine(database, key, dumped));
         continue;
       }
+      const isBlessed = keyspace.isBlessed(record);
+      const parts = [...lost, ...lostBlessing(target, isBlessed)];
+      if (parts.length > 0) onReduced(database, key, parts);
       const dueMs = keyspace.dueMs(record);
       if (dueMs !== 0) {
         yield* [Uint8Array.of(Code.dueMs), dumpedTime(dueMs + keyspace.wallAheadMs)];
       }
+      if (isBlessed && target.hasBless) yield Uint8Array.of(Code.blessed);
       // A DUMP payload is a type code, the value and a footer. The file has the key after the code,
       // and no footer.
       yield* [payload.subarray(0, 1), ...dumpedString(key)];
@@ -152,6 +162,13 @@ function dumpOfRecord({ keyspace }: StateMachine, record: number): Uint8Array {
   typeOfValue(keyspace, record).dump(keyspace, record, reply);
   const bulk = reply.take()!;
   return bulk.subarray(bulk.indexOf('\r\n') + 2, -2);
+}
+
+export const blessingPart = 'the protection that BLESS gave it';
+
+/** Returns `blessingPart` if the key is blessed and the target can't record that. */
+export function lostBlessing(target: Target, isBlessed: boolean): readonly string[] {
+  return isBlessed && !target.hasBless ? [blessingPart] : [];
 }
 
 interface Readable {

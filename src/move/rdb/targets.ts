@@ -12,6 +12,7 @@ export interface Target {
   /** The highest RDB value type code (kind) that this version can read. */
   readonly kindMax: number;
   readonly isValkey?: true;
+  readonly hasBless?: true;
   readonly modules: readonly Module[];
 }
 
@@ -20,6 +21,9 @@ export const expiringFieldsKind = 22;
 
 /** The RDB type code for streams with idempotent producers and entries released by XNACK. */
 export const releasedEntriesKind = 27;
+
+/** The lowest RDB type code for sets whose members can expire. */
+export const expiringMembersKind = 34;
 
 /** What modules are called in the names of targets. */
 export const moduleWords: Readonly<Record<Module, string>> = { ReJSON: 'json', bf: 'bloom' };
@@ -31,6 +35,7 @@ const versions = {
   'redis7.4': { header: 'REDIS0012', kindMax: 25, modules: [] },
   redis8: { header: 'REDIS0012', kindMax: 25, modules: allModules },
   'redis8.8': { header: 'REDIS0014', kindMax: 27, modules: allModules },
+  'redis8.12': { header: 'REDIS0017', kindMax: 35, hasBless: true, modules: allModules },
   valkey9: { header: 'VALKEY080', kindMax: 22, isValkey: true, modules: [] },
 } as const satisfies Readonly<Record<string, Target>>;
 

@@ -7,6 +7,7 @@ import { CommandError } from '../../admin/command-error.js';
 import { ErrorReply } from '../../net/resp-client.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
+import { blessedKeysIn, lacksKey, showsBlessing } from '../blessings.js';
 import { aboutSource, type Source } from './source.js';
 import type { Offsets } from './steps.js';
 
@@ -15,6 +16,8 @@ export interface KeyState {
   readonly payload: Buffer;
   /** The expiry time in unix ms as a decimal string, or '0' if the key doesn't expire. */
   readonly due: string;
+  /** Absent if the source lacks BLESS. */
+  readonly isBlessed?: boolean;
   readonly offsets: Offsets;
 }
 
@@ -42,6 +45,8 @@ export class SourceReader {
   isInCluster = false;
   /** False once PEXPIRETIME has proved unavailable, as in Redis before 7.0, so PTTL is used. */
   private hasExpireTime = true;
+  /** Whether the source knows BLESS, or null if that hasn't been asked on this connection. */
+  private hasBless: boolean | null = null;
 
   constructor(
     private readonly source: Source,
@@ -56,9 +61,11 @@ export class SourceReader {
   async states(database: number, names: readonly string[]): Promise<FoundState[]> {
     const keys = names.map((name) => Buffer.from(name, 'latin1'));
     const time = this.hasExpireTime ? 'PEXPIRETIME' : 'PTTL';
+    const hasBless = await this.knowsBless();
     const commands = keys.flatMap((key) => [
       ['DUMP', key],
       [time, key],
+      ...(hasBless ? [['BLESS', 'GET', key]] : []),
     ]);
     const all = [infoReplication, ...commands, infoReplication];
     const [before, ...replies] = await this.ask(database, all);
@@ -69,7 +76,13 @@ export class SourceReader {
       return this.states(database, names);
     }
     const nowMs = this.hasExpireTime ? null : Date.now();
-    return keys.map((_, at) => stateIn(replies[2 * at]!, replies[2 * at + 1]!, nowMs, offsets));
+    const each = hasBless ? 3 : 2;
+    return keys.map((_, at) => stateIn(replies.slice(each * at, each * (at + 1)), nowMs, offsets));
+  }
+
+  async knowsBless(): Promise<boolean> {
+    this.hasBless ??= blessedKeysIn((await this.ask(0, [['INFO', 'stats']]))[0]) !== null;
+    return this.hasBless;
   }
 
   /** Returns which of these keys do not exist. */
@@ -207,6 +220,7 @@ export class SourceReader {
       () => {},
     );
     this.session = null;
+    this.hasBless = null;
   }
 
   close(): void {
@@ -251,18 +265,23 @@ export function fieldsOf(reply: Reply): ReadonlyMap<string, Reply> {
   return new Map(list.flatMap((name, at) => (at % 2 === 0 ? [[String(name), list[at + 1]!]] : [])));
 }
 
-/** `time` is PTTL's reply as of `nowMs`, or PEXPIRETIME's reply if `nowMs` is null. */
-function stateIn(payload: Reply, time: Reply, nowMs: number | null, offsets: Offsets): FoundState {
-  for (const reply of [payload, time]) {
-    if (!(reply instanceof Error)) continue;
+/**
+ * Takes the replies of DUMP, of PTTL as of `nowMs` (or of PEXPIRETIME if that is null), and of BLESS
+ * GET if the source knows it.
+ */
+function stateIn(replies: readonly Reply[], nowMs: number | null, offsets: Offsets): FoundState {
+  const [payload, time, flags] = replies;
+  for (const reply of replies) {
+    if (!(reply instanceof Error) || lacksKey(reply)) continue;
     if (elsewhere.test(reply.message)) return 'elsewhere';
     throw refusal(reply);
   }
-  // The key may have expired between the two commands.
-  if (payload === null || time === '-2') return null;
+  // The key may have expired between the commands.
+  if (payload === null || time === '-2' || lacksKey(flags)) return null;
   const text = time as string;
   const due = text === '-1' ? '0' : nowMs === null ? text : String(nowMs + Number(text));
-  return { payload: payload as Buffer, due, offsets };
+  const state = { payload: payload as Buffer, due, offsets };
+  return flags === undefined ? state : { ...state, isBlessed: showsBlessing(flags) };
 }
 
 /** The ACL rules that an import may need at the source (docs/operate/migration.md). */
@@ -273,7 +292,9 @@ const neededRights =
 
 /** Appends the required ACL rules to a NOPERM error message. */
 export function withRights(message: string): string {
-  return /^NOPERM/.test(message) ? `${message}; the user needs ${neededRights}` : message;
+  if (!/^NOPERM/.test(message)) return message;
+  // Older servers would reject a rule about BLESS.
+  return `${message}; the user needs ${message.includes("'bless|get'") ? '+bless|get' : neededRights}`;
 }
 
 function refusal({ message }: Error): CommandError {

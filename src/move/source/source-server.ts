@@ -72,6 +72,7 @@ export class SourceServer {
 
   private get format(): Version {
     if (this.isValkey) return this.number >= 9 ? 'valkey9' : 'redis7.0';
+    if (this.number >= 8.12) return 'redis8.12';
     if (this.number >= 8.08) return 'redis8.8';
     return this.number >= 7.04 ? 'redis7.4' : 'redis7.0';
   }

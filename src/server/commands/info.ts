@@ -532,6 +532,7 @@ function stats(parts: InfoCommandParts): Fields {
     ...expiryStats(ofKeys),
     ['evicted_keys', evicted],
     ['evicted_keys_without_ttl', evictedWithoutTtl],
+    ['blessed_keys', ofKeys.blessedKeys],
     ['evicted_clients', counted.evictedClients],
     ['total_eviction_exceeded_time', 0],
     ['current_eviction_exceeded_time', 0],

@@ -1,6 +1,9 @@
-/** OBJECT, whose subcommands are reads of the keyspace. */
+/** OBJECT and BLESS, whose subcommands work on keys of any type. */
 import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec } from '../local-spec.js';
+
+const subcommandsOf = (name: string) =>
+  keyspaceSubcommands.filter((spec) => spec.container === name);
 
 export function objectCommands(): LocalSpec[] {
   const described = {
@@ -10,6 +13,14 @@ export function objectCommands(): LocalSpec[] {
     since: '2.2.3',
     summary: 'Shows how a key is stored and used.',
   } as const;
-  const reads = keyspaceSubcommands.filter((spec) => spec.container === 'object');
-  return [container('object', described, reads)];
+  const ofBless = {
+    ...described,
+    flags: [],
+    since: '8.12.0',
+    summary: 'Manages the protection of individual keys from eviction.',
+  } as const;
+  return [
+    container('object', described, subcommandsOf('object')),
+    container('bless', ofBless, subcommandsOf('bless')),
+  ];
 }

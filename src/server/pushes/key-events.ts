@@ -75,7 +75,9 @@ export class KeyEvents implements KeyListener {
     settled: () => this.settled(),
   };
   private readonly ofFields: KeyListener = {
-    fieldEvent: (name, key, database, fields) => this.addFields(name, key, database, fields),
+    fieldEvent: (kind, name, key, database, fields) => {
+      if (this.isChosen(kind)) this.addFields(name, key, database, fields);
+    },
     settled: () => this.settled(),
   };
 
@@ -84,13 +86,13 @@ export class KeyEvents implements KeyListener {
   /**
    * Installs or removes the listeners. Notifications need both an event class and a channel type in
    * `notify-keyspace-events`. The channel types are K and E for keys, and S, T, I and V for hash
-   * fields. All other letters are event classes.
+   * fields and set members. All other letters are event classes.
    */
   follow(): void {
     const { live, listeners } = this.parts;
     const flags = live.keyEvents;
     const wantsKeys = /[KE]/.test(flags) && /[^KESTIV]/.test(flags);
-    const wantsFields = /[STIV]/.test(flags) && /[Ah]/.test(flags);
+    const wantsFields = /[STIV]/.test(flags) && /[Ahs]/.test(flags);
     listeners.use(this, wantsKeys || wantsFields);
     listeners.use(this.ofOverwrites, wantsKeys && /[oc]/.test(flags));
     listeners.use(this.ofFields, wantsFields);
@@ -105,12 +107,15 @@ export class KeyEvents implements KeyListener {
     database: number,
   ): void {
     if (this.held.length > 0 && !beforeOverwritten.has(name)) this.release();
-    const flags = this.parts.live.keyEvents;
-    const chosen = flags.includes(kind) || (flags.includes('A') && classesOfA.includes(kind));
-    if (chosen && this.parts.pubsub.hasListeners) {
+    if (this.isChosen(kind) && this.parts.pubsub.hasListeners) {
       this.add({ name, key: textOf(bytes, start, end), database });
     }
     if (name !== 'rename_from') this.release();
+  }
+
+  private isChosen(kind: EventClass): boolean {
+    const flags = this.parts.live.keyEvents;
+    return flags.includes(kind) || (flags.includes('A') && classesOfA.includes(kind));
   }
 
   private holdOverwrite(bytes: Uint8Array, database: number, isOtherType: boolean): void {

@@ -52,8 +52,8 @@ function allDetails(listeners: readonly HandOutListener[]): Partial<HandOutListe
     };
   }
   if (listeners.some((listener) => listener.fieldEvent !== undefined)) {
-    details.fieldEvent = (name, key, database, fields) => {
-      for (const listener of listeners) listener.fieldEvent?.(name, key, database, fields);
+    details.fieldEvent = (kind, name, key, database, fields) => {
+      for (const listener of listeners) listener.fieldEvent?.(kind, name, key, database, fields);
     };
   }
   return details;

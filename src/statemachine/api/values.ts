@@ -1,5 +1,6 @@
 /** For code that reads values, finds their types, or sends them in pieces. */
 export {
+  levelOfValue,
   typeNamed,
   typeOfCode,
   typeOfDump,
@@ -10,6 +11,7 @@ export {
 export { HeldValue } from '../keyspace/state/streamed-reads.js';
 export { isProtectedIn, isTree } from '../keyspace/trees/collection.js';
 export { ListItems } from '../keyspace/trees/list-items.js';
+export { SET_CODE, SetItems } from '../keyspace/trees/set-items.js';
 export type { StreamId } from '../keyspace/trees/stream-ids.js';
 export { StreamItems } from '../keyspace/trees/stream-items.js';
 export { HeldReply } from '../specs/held-reply.js';

@@ -4,6 +4,7 @@ import { assert } from '../../errors.js';
 import { firstLevel } from '../../levels.js';
 import { fullName, type KeyspaceSpec, type SpecBase } from '../specs/command-spec.js';
 import type { ValueType } from '../values/value-type.js';
+import { blessCommands } from './bless.js';
 import { databaseCommands } from './databases.js';
 import { dumpCommands } from './dump.js';
 import { expiryCommands } from './expiry.js';
@@ -53,6 +54,7 @@ export const keyspaceSpecs: readonly KeyspaceSpec[] = [
 /** Subcommands such as OBJECT ENCODING. Their container commands are defined in the server. */
 export const keyspaceSubcommands: readonly KeyspaceSpec[] = [
   ...objectCommands,
+  ...blessCommands,
   ...scriptSubcommands,
   ...typeCommands.filter(({ container }) => container !== undefined),
 ];

@@ -1,7 +1,7 @@
 /** Implements DUMP and RESTORE, which transfer a key's value as a payload in Redis's RDB format. */
 
 import { agreedLimits, FAR_DUE_MAX_MS } from '../../agreed-limits.js';
-import { firstLevel, Level, newestLevel } from '../../levels.js';
+import { Level, newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { growthMax } from '../bytes/lzf.js';
@@ -24,7 +24,7 @@ import {
   writeSpec,
 } from '../specs/spec-helpers.js';
 import type { ValueType } from '../values/value-type.js';
-import { typeOfDump, typeOfValue } from './value-types.js';
+import { levelOfValue, typeOfDump, typeOfValue } from './value-types.js';
 
 const group = 'generic' as const;
 
@@ -82,9 +82,9 @@ const tooLong =
   'compressed strings: dump the value without compression, or copy its members with ' +
   'other commands';
 
-const unsupported =
-  'ERR Bad data format: values of this type are not supported, such as modules and sets ' +
-  'whose members expire';
+const unsupported = (level: number) =>
+  'ERR Bad data format: values of this type are not supported, such as modules and ' +
+  (level < Level.memberTtls ? 'sets whose members expire' : 'arrays');
 
 /** Checks for errors in the same order as Redis: first the key, then the TTL, then the payload. */
 function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
@@ -107,7 +107,8 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
   if (reader.isTooLong) return reply.error(keyspace.budget.noteLimit(tooLong));
-  if (type === null && context.level >= Level.valkeyPayloads) return reply.error(unsupported);
+  if (type === null && context.level >= Level.valkeyPayloads)
+    return reply.error(unsupported(context.level));
   if (type === null || value === null) return reply.error(reader.refusal ?? 'ERR Bad data format');
   // The length of a payload says little about the memory that its members take.
   const { maxmemory } = keyspace;
@@ -143,7 +144,7 @@ function knownType({ level }: ReadContext, payload: Uint8Array): ValueType | nul
 /** Returns the level that all members need to restore the same value from a payload. */
 function levelOfDump(payload: Uint8Array): number {
   const isRevised = kindOfDump(payload, newestLevel()) !== payload[0];
-  return isRevised ? Level.valkeyPayloads : (typeOfDump(payload)?.level ?? firstLevel);
+  return isRevised ? Level.valkeyPayloads : levelOfValue(payload);
 }
 
 /**

@@ -163,6 +163,7 @@ interface Entry {
   readonly edited: boolean;
   /** True if the key was exempt from `default-ttl` and `max-ttl`. */
   readonly wasExempt: boolean;
+  readonly isBlessed: boolean;
 }
 
 function entryOf(keyspace: ApplyContext['keyspace'], record: number): Entry {
@@ -176,6 +177,7 @@ function entryOf(keyspace: ApplyContext['keyspace'], record: number): Entry {
     due: keyspace.deadline(record),
     edited: keyspace.isEdited(record),
     wasExempt: keyspace.isExempt(record),
+    isBlessed: keyspace.isBlessed(record),
   };
 }
 
@@ -198,7 +200,7 @@ function steadyValue(keyspace: KeyspaceView, record: number): Uint8Array {
 function putAs(
   context: ApplyContext,
   args: Args,
-  { type, value, due, edited, wasExempt }: Entry,
+  { type, value, due, edited, wasExempt, isBlessed }: Entry,
   database: number,
   staysProtected = false,
 ): number {
@@ -211,6 +213,7 @@ function putAs(
   const record = keyspace.put(name, new ByteRange(value), due, database, type);
   if (edited) keyspace.markEdited(record);
   if (staysProtected) keyspace.protectKey(record);
+  keyspace.setBlessed(record, isBlessed);
   if (!wasExempt || keyspace.isExempt(record)) return record;
   const limited = context.applyTtlSettings(due);
   if (limited !== due) keyspace.setDue(record, limited);

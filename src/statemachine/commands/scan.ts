@@ -21,7 +21,7 @@ const stepsPerRecord = 2;
 const STAR = 0x2a;
 
 /** Number of skipped records that count as one step of a script's work. */
-const skippedPerStep = 16;
+export const skippedPerStep = 16;
 
 function keyMatches(keyspace: KeyspaceView, record: number, glob: LimitedGlob): boolean {
   const start = keyspace.keyStart(record);
@@ -29,7 +29,15 @@ function keyMatches(keyspace: KeyspaceView, record: number, glob: LimitedGlob): 
   return glob.matches(keyspace.keyBuffer(record), start, end);
 }
 
-function replyKeyNames(keyspace: KeyspaceView, records: readonly number[], reply: ReplySink): void {
+/** Replies with a cursor, which is the `next` record to visit, and the keys of these records. */
+export function replyPage(
+  keyspace: KeyspaceView,
+  next: number,
+  records: readonly number[],
+  reply: ReplySink,
+): void {
+  reply.array(2);
+  reply.text(next >= keyspace.recordLimit ? '0' : String(next));
   reply.array(records.length);
   for (const record of records) {
     const start = keyspace.keyStart(record);
@@ -81,9 +89,7 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   if (skipped > 0) keyspace.budget.visited(skipped / skippedPerStep);
   const refusal = glob?.finish() ?? null;
   if (refusal !== null) return reply.error(refusal);
-  reply.array(2);
-  reply.text(record >= keyspace.recordLimit ? '0' : String(record));
-  replyKeyNames(keyspace, found, reply);
+  replyPage(keyspace, record, found, reply);
 }
 
 export const scanCommands: readonly KeyspaceSpec[] = [

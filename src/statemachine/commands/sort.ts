@@ -21,7 +21,7 @@ import { handleOf, storeTree } from '../values/tree-access.js';
 import type { Members } from '../values/value-type.js';
 import { chooseEncoding, growing } from './lists/list-values.js';
 import { patternAt, type SortOptions, sortOptions, storedAt } from './sorting/sort-options.js';
-import { limited, Sorting, SortReply } from './sorting/sort-reply.js';
+import { limited, readsAll, Sorting, SortReply } from './sorting/sort-reply.js';
 import { sortingBytes, tooLarge } from './sorting/sorted-elements.js';
 import { typeOfValue } from './value-types.js';
 
@@ -48,8 +48,7 @@ function openMembers(
     return undefined;
   }
   const { count, tree } = members.collection;
-  // Sorting needs a copy of all members. Otherwise, only those that LIMIT selects are copied.
-  const copied = options.isSorted ? count : limited(options, count).count;
+  const copied = readsAll(options, members) ? count : limited(options, count).count;
   const bytes = (tree.charge / count) * copied;
   if (bytes > agreedLimits.sortedBytesMax) {
     reply.error(context.keyspace.budget.noteLimit(tooLarge));

@@ -3,7 +3,7 @@
  */
 
 import { assert } from '../../errors.js';
-import { newestLevel } from '../../levels.js';
+import { firstLevel, newestLevel } from '../../levels.js';
 import type { KeyspaceView } from '../keyspace/keyspace-view.js';
 import { dumpBytesMin, kindOfDump } from '../payloads/dump-format.js';
 import { moduleKind, moduleTypeIn } from '../payloads/module-values.js';
@@ -52,7 +52,15 @@ export function typeOfCode(code: number): ValueType {
 export function typeOfDump(payload: Uint8Array, level = newestLevel()): ValueType | null {
   if (payload.length < dumpBytesMin) return null;
   const kind = kindOfDump(payload, level);
-  return typeOfKind(kind, kind === moduleKind ? moduleTypeIn(payload.subarray(1)) : null);
+  const type = typeOfKind(kind, kind === moduleKind ? moduleTypeIn(payload.subarray(1)) : null);
+  return (type?.kindLevels?.[kind] ?? firstLevel) <= level ? type : null;
+}
+
+/** Returns the level that introduced the type and the kind of the value in a DUMP payload. */
+export function levelOfValue(payload: Uint8Array): number {
+  const type = typeOfDump(payload);
+  if (type === null) return firstLevel;
+  return type.kindLevels?.[kindOfDump(payload, newestLevel())] ?? type.level;
 }
 
 /**

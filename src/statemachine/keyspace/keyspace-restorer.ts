@@ -46,7 +46,7 @@ export class KeyspaceRestorer {
   private parts: Iterator<Part, void, void> | null = null;
   /** The length of each page of records that is packed, otherwise 0. */
   private packed: Int32Array = new Int32Array(0);
-  /** The timers of the records below this number have already been counted. */
+  /** The records below this number have already been counted. */
   private countedRecords = 0;
   private version = 0;
 
@@ -77,7 +77,7 @@ export class KeyspaceRestorer {
     fillUp(regions[Kind.slab]!, header.ints[Int.slabPages]!);
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
     this.state.blocks.recount();
-    this.countTimers(this.state);
+    this.countRecords(this.state);
     if (this.version < Version.withFlushes) countCharges(this.state);
     // A snapshot doesn't record whether member timers had just been postponed, so assume that they
     // had.
@@ -85,11 +85,15 @@ export class KeyspaceRestorer {
     return new Keyspace(this.state);
   }
 
-  /** Counts the timers in newly loaded record pages. Only call it when no page is half loaded. */
-  private countTimers({ records, timers, header }: KeyspaceState): void {
+  /**
+   * Counts the timers and blessed keys in newly loaded record pages. Only call it when no page is
+   * half loaded.
+   */
+  private countRecords({ records, timers, header }: KeyspaceState): void {
     const end = Math.min(records.region.pageCount * PAGE_RECORDS, header.ints[Int.recordLimit]!);
     for (let record = this.countedRecords; record < end; record++) {
       if (timers.has(record)) timers.count(record, 1);
+      if (records.isBlessed(record)) header.nums[Num.blessedKeys]!++;
     }
     this.countedRecords = end;
   }
@@ -118,7 +122,7 @@ export class KeyspaceRestorer {
     if (this.mode === 'check' && kind > Kind.ownMeta) return;
     const region = state.regions[kind]!;
     if (start === 0) {
-      this.countTimers(state);
+      this.countRecords(state);
       fillUp(region, page);
       const packedLength = kind === Kind.records ? this.packed[page] : 0;
       region.addPage(page, packedLength || pageBytes(state, region, page));

@@ -142,6 +142,7 @@ export interface StreamedView extends KeyspaceView {
   readonly protectedBytes: number;
   /** Returns why the key is never evicted (Protection in record-table.ts), or Protection.none. */
   protection(record: number): number;
+  isBlessed(record: number): boolean;
   /** Returns the first record in this range that may have a key of the database, or `end`. */
   nextRecordIn(database: number, from: number, end: number): number;
   /** Keeps the present value readable. Call release() on the result. */
@@ -179,6 +180,8 @@ export interface KeyProtection {
   protectKey(record: number): void;
   /** Protects a key for as long as it has a TTL that a client set. */
   protectUntilDue(record: number): void;
+  /** Sets or clears the flag of BLESS. Returns true if that has modified the key. */
+  setBlessed(record: number, isBlessed: boolean): boolean;
   /** Takes the reloadable mark from a string, which counts as a modification. */
   retain(record: number): void;
   /** Applies a new value of `keep-prefixes`. */

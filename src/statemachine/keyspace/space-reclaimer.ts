@@ -22,6 +22,7 @@ import { isLimited } from './state/capacity.js';
 import type { Entries } from './state/entries.js';
 import { CHARGE_OVERHEAD_BYTES, type KeyspaceState } from './state/keyspace-state.js';
 import { policyNumbers } from './state/policy-numbers.js';
+import { SET_CODE } from './trees/set-items.js';
 
 /** Before each eviction, move at most this many keys in the wheel to look for an expired one. */
 const CASCADE_PER_VICTIM = 64;
@@ -233,8 +234,10 @@ export class SpaceReclaimer {
     // the meantime. So count this change as a use, or a popular key could look unused to eviction.
     if (this.state.level >= Level.usesOfAllWrites) this.policy.touched(record);
     this.entries.saveTree(record, expiring);
-    this.entries.reportEvent(record, 'h', 'hexpired');
-    if (fields !== null) this.entries.reportFields(record, 'hexpired', fields);
+    const isSet = this.state.records.typeOf(record) === SET_CODE;
+    const [kind, event] = isSet ? (['s', 'sexpired'] as const) : (['h', 'hexpired'] as const);
+    this.entries.reportEvent(record, kind, event);
+    if (fields !== null) this.entries.reportFields(record, kind, event, fields);
     if (expiring.count > 0) return removed;
     this.policy.leaving(record);
     this.entries.dropEmpty(record);

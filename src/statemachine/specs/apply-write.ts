@@ -39,7 +39,8 @@ export function fullText(keyspace: StreamedView): string {
   if (protectedKeys === 0 || policy === 'noeviction')
     return withEvictionAdvice(keyspace, `${outOfMemory}.`);
   const kept = level < Level.guardedFills ? 'queues' : 'queues, NOEVICT';
-  const cause = `${protectedKeys} keys of ${kept} or keep-prefixes are never evicted`;
+  const blessed = keyspace.stats.blessedKeys > 0 ? ', BLESS' : '';
+  const cause = `${protectedKeys} keys of ${kept}${blessed} or keep-prefixes are never evicted`;
   return budget.noteLimit(withEvictionAdvice(keyspace, `${outOfMemory}: ${cause}.`));
 }
 
@@ -85,6 +86,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (level < Level.oversizedRenames || (name !== 'rename' && name !== 'renamenx')) return false;
   const record = context.peek(args, 1);
   if (record === ABSENT) return false;
+  if (keyspace.isBlessed(record)) return true;
   const { policy, maxmemory } = keyspace;
   if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
   if (

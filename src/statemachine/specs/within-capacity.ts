@@ -49,6 +49,10 @@ function hasTrees({ group }: WriteSpec): boolean {
 /** Commands that may add keys or items, although they are allowed while the memory is full. */
 const alsoAdding: ReadonlySet<string> = new Set([
   'smove',
+  'sexpire',
+  'spexpire',
+  'sexpireat',
+  'spexpireat',
   'xreadgroup',
   'xclaim',
   'xautoclaim',

@@ -130,6 +130,8 @@ interface AnyType {
   readonly module?: 'ReJSON' | 'bf';
   /** The first bytes of DUMP payloads that contain a value of this type. */
   readonly dumpKinds: readonly number[];
+  /** The level that introduced each of those kinds that is newer than the type. */
+  readonly kindLevels?: Readonly<Record<number, number>>;
   /**
    * Reads a value and returns it as the keyspace stores it, or null if it is damaged. More bytes
    * may follow it. If the result is the handle of a tree, the tree must be stored or dropped.

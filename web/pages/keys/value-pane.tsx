@@ -306,6 +306,7 @@ function Tools({ at, value, shown, onShowAs }: ToolsProps) {
 
 const keptTexts = {
   noevict: 'Protected from eviction: set with NOEVICT',
+  blessed: 'Protected from eviction: marked with BLESS',
   'waited-for': 'Protected from eviction: clients have blocked on it',
   prefix: 'Protected from eviction: matches keep-prefixes',
   groups: 'Protected from eviction: has consumer groups',

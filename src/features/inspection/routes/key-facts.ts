@@ -31,6 +31,7 @@ const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
   [Protection.byPrefix]: 'prefix',
   [Protection.byValue]: 'groups',
   [Protection.untilDue]: 'noevict',
+  [Protection.blessed]: 'blessed',
 };
 
 /** Sums a count over all nodes. Returns null if any node didn't answer. */

@@ -30,8 +30,9 @@ export interface KeyFacts extends KeyRow {
    * - `prefix`: it matches `keep-prefixes`.
    * - `groups`: it is a stream with consumer groups.
    * - `noevict`: it was set with NOEVICT.
+   * - `blessed`: only BLESS protects it.
    */
-  readonly kept: 'waited-for' | 'prefix' | 'groups' | 'noevict' | null;
+  readonly kept: 'waited-for' | 'prefix' | 'groups' | 'noevict' | 'blessed' | null;
   /** Whether the current policy may evict the key. */
   readonly isEvictable: boolean;
   /**

@@ -29,7 +29,7 @@ export function evictableUnder(proposed: PrefixLists, current: PrefixLists) {
     const protection = keyspace.protection(record);
     const isProtected =
       protection === Protection.byPrefix
-        ? names.isWaitedFor(bytes, start, end)
+        ? names.isWaitedFor(bytes, start, end) || keyspace.isBlessed(record)
         : protection !== Protection.none;
     if (policy === 'noeviction' || isProtected || isKept(bytes, start, end)) return false;
     if (policy.startsWith('volatile-')) return keyspace.deadline(record) !== 0;

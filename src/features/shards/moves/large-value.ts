@@ -40,7 +40,8 @@ export class LargeValue {
    */
   update(tools: CopyTools, record: number): 'equal' | 'changed' | 'unfinished' {
     const { keyspace, batch, trees } = tools;
-    const shape = batch.shapeOf(record) | (batch.openingMarks(record) << 16);
+    const protection = batch.openingMarks(record) | (batch.blessedBit(record) << 8);
+    const shape = batch.shapeOf(record) | (protection << 16);
     if (shape !== this.shape) {
       batch.open(record);
       [this.shape, this.tree, this.digests, this.length, this.nextPiece] = [shape, [], [], 0, 0];

@@ -44,7 +44,8 @@ const lists: readonly (readonly [names: string, weigh: Weigh])[] = [
      hset hmset hsetnx hsetex hdel hincrby hincrbyfloat hlen hexists hstrlen httl hpttl hexpire
      hpexpire hexpireat hpexpireat hpersist zadd zincrby zrem zcard zscore zmscore zrank zrevrank
      zcount zlexcount geoadd xdel xack xlen del unlink exists touch type dbsize ttl pttl expiretime
-     pexpiretime expire pexpire expireat pexpireat persist`,
+     pexpiretime expire pexpire expireat pexpireat persist saddex sexpire spexpire sexpireat
+     spexpireat spersist sttl spttl`,
     () => 0,
   ],
   // They can remove each member only once, however often they are repeated.

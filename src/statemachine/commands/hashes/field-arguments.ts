@@ -1,4 +1,4 @@
-/** Parses and validates the arguments that the hash field expiry commands have in common. */
+/** Parses and validates the arguments that the expiry commands of hashes and sets share. */
 
 import { Level } from '../../../levels.js';
 import { Args } from '../../../resp/args.js';
@@ -13,25 +13,33 @@ import { ofType } from '../../specs/key-access.js';
 import { levelIf } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger } from '../../specs/spec-helpers.js';
 import { type ExpireUnit, inSeconds, isAbsolute } from '../../values/expire-time.js';
-import { Encoding, finds, hashCode } from './hash-values.js';
-
-const misplaced = 'ERR Mandatory argument FIELDS is missing or not at the right position';
-const mismatch = 'ERR The `numfields` parameter must match the number of arguments';
-export const notPositive = 'ERR Number of fields must be a positive integer';
+import type { ExpiringType } from './expiring-type.js';
+import { finds, hashCode } from './hash-values.js';
 
 /**
  * Checks `FIELDS numfields field [field ...]`, which must begin at argument `at` and end the
- * command. Returns an error text or null. `invalidCount` is the text for an invalid number.
+ * command. Returns an error text or null. `invalidCount` replaces the text for an invalid number.
  */
-export function fieldsError(args: Args, at: number, invalidCount = notPositive): string | null {
-  if (at + 1 >= args.count || !args.is(at, 'FIELDS')) return misplaced;
+export function fieldsError(
+  { keyword, noun }: ExpiringType,
+  args: Args,
+  at: number,
+  invalidCount?: string,
+): string | null {
+  if (at + 1 >= args.count || !args.is(at, keyword)) {
+    return `ERR Mandatory argument ${keyword} is missing or not at the right position`;
+  }
   const count = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
-  if (count === null || count < 1) return invalidCount;
-  return Number(count) === args.count - at - 2 ? null : mismatch;
+  if (count === null || count < 1) {
+    return invalidCount ?? `ERR Number of ${noun}s must be a positive integer`;
+  }
+  if (Number(count) === args.count - at - 2) return null;
+  return `ERR The \`num${noun}s\` parameter must match the number of arguments`;
 }
 
 /** Where a command has its options, and what they are called. */
 export interface OptionForm {
+  readonly type: ExpiringType;
   /** The position of the first option. */
   readonly first: number;
   readonly words: readonly string[];
@@ -40,9 +48,9 @@ export interface OptionForm {
 }
 
 /** Finds an option after the field list. Returns its index and that of FIELDS, or null. */
-function lateOptionIn(args: Args, { first, words, step }: OptionForm) {
+function lateOptionIn(args: Args, { type, first, words, step }: OptionForm) {
   let fields = first;
-  while (fields < args.count - 1 && !args.is(fields, 'FIELDS')) fields++;
+  while (fields < args.count - 1 && !args.is(fields, type.keyword)) fields++;
   const count = fields < args.count - 1 ? (integerAt(args, fields + 1) ?? 0) : 0;
   const late = fields + 2 + count * step;
   const isOption = count > 0 && late < args.count && words.some((word) => args.is(late, word));
@@ -74,12 +82,13 @@ export const levelOfOrder = (form: OptionForm) =>
  * error reply and returns false on failure. Commands that use this have no check() of their own.
  */
 export function isValid(
+  type: ExpiringType,
   context: ReadContext,
   args: Args,
   reply: ReplySink,
   argumentError: () => string | null,
 ): boolean {
-  if (ofType(hashCode, context, context.peek(args, 1), reply) === null) return false;
+  if (ofType(type.growing.code, context, context.peek(args, 1), reply) === null) return false;
   const error = argumentError();
   if (error !== null) reply.error(error);
   return error === null;
@@ -130,20 +139,21 @@ export function longestValue(context: ReadContext, args: Args, first: number): n
 
 /** Sets the deadline of the field that finds() has just found, or deletes it if that has passed. */
 export function expireField(
+  type: ExpiringType,
   { nowMs, keyspace }: ApplyContext,
   args: Args,
   field: number,
   deadline: number,
 ): 'updated' | 'deleted' {
-  const hash = keyspace.collection(HashItems);
+  const items = keyspace.collection(type.items);
   const from = args.start(field);
   const to = args.end(field);
   if (deadline <= nowMs) {
-    hash.delete(args.bytes, from, to);
+    items.delete(args.bytes, from, to);
     keyspace.countPast('expiredMembers');
     return 'deleted';
   }
-  hash.setDeadline(args.bytes, from, to, deadline);
-  if (hash.encoding === Encoding.listpack) hash.encoding = Encoding.listpackex;
+  type.allowDeadlines(items);
+  items.setDeadline(args.bytes, from, to, deadline);
   return 'updated';
 }

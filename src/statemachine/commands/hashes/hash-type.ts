@@ -9,7 +9,8 @@ import { dumpOfMembers, entriesIn } from '../../values/json-members.js';
 import { changesOf } from '../../values/member-commands.js';
 import { newTree } from '../../values/tree-access.js';
 import type { JsonForm, MemberCommands, ValueType, Words } from '../../values/value-type.js';
-import { fieldExpiry } from './field-expiry.js';
+import { hashFields } from './expiring-type.js';
+import { expiryCommandsOf } from './field-expiry.js';
 import {
   dumpHash,
   fieldBytes,
@@ -88,7 +89,7 @@ export const hashType: ValueType = {
   code: hashCode,
   name: 'hash',
   level: Level.hashes,
-  commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
+  commands: [...hashWrites, ...hashReads, ...expiryCommandsOf(hashFields), ...valuesWithExpiry],
   isQueue: false,
   shiftTimes: shiftFieldDeadline,
   openMembers: (keyspace, record) => {

@@ -49,7 +49,7 @@ export function replyValue(
   else replyItem(keyspace, hash.tree, new HashStrings(hash, 'values'), reply);
 }
 
-const growing: TreeKind = { code: hashCode, event: 'h', grows: true };
+export const growing: TreeKind = { code: hashCode, event: 'h', grows: true };
 /** The TreeKind for commands that don't add fields. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
@@ -64,17 +64,28 @@ export function changeHash(
   change: (hash: HashItems, changed: ChangedFields) => string | readonly string[] | null,
   kind: TreeKind = growing,
 ): void {
+  changeFields(context, args, reply, kind, context.keyspace.collection(HashItems), change);
+}
+
+/** Calls changeTree() for a hash or set, and also reports which fields each event is about. */
+export function changeFields<Items extends HashItems>(
+  context: ApplyContext,
+  args: Args,
+  reply: ReplySink,
+  kind: TreeKind,
+  items: Items,
+  change: (items: Items, changed: ChangedFields) => string | readonly string[] | null,
+): void {
   const { keyspace, database } = context;
-  const hash = keyspace.collection(HashItems);
   if (keyspace.listener?.fieldEvent === undefined) {
-    return changeTree(context, args, reply, kind, hash, () => change(hash, null));
+    return changeTree(context, args, reply, kind, items, () => change(items, null));
   }
   const changed: number[] = [];
   const afterEvent = (name: string) => {
     const fields = changed.map((at) => args.view(at));
-    keyspace.listener?.fieldEvent?.(name, args.view(1), database, fields);
+    keyspace.listener?.fieldEvent?.(kind.event, name, args.view(1), database, fields);
   };
-  changeTree(context, args, reply, { ...kind, afterEvent }, hash, () => change(hash, changed));
+  changeTree(context, args, reply, { ...kind, afterEvent }, items, () => change(items, changed));
 }
 
 /**

@@ -11,6 +11,7 @@ import { levelOfParser } from '../../specs/newer-options.js';
 import { limitedWrite } from '../../specs/reply-limit.js';
 import { noCheck, oneKey, syntaxError, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { dueOf, type ExpireUnit, unitAt } from '../../values/expire-time.js';
+import { hashFields } from './expiring-type.js';
 import {
   expireField,
   fieldsError,
@@ -41,11 +42,12 @@ const described = {
 
 const units = ['EX', 'PX', 'EXAT', 'PXAT'];
 const setForm: OptionForm = {
+  type: hashFields,
   first: 2,
   words: [...units, 'KEEPTTL', 'FNX', 'FXX', 'NX', 'XX'],
   step: 2,
 };
-const getForm: OptionForm = { first: 2, words: [...units, 'PERSIST'], step: 1 };
+const getForm: OptionForm = { type: hashFields, first: 2, words: [...units, 'PERSIST'], step: 1 };
 
 interface SetOptions {
   /** NX: the key must not exist. XX: it must exist. */
@@ -173,9 +175,9 @@ function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
     if (context.level >= Level.redis8Replies)
       return optionsError(given, getForm, 'hgetex', context);
     const ofTime = unit === null ? null : timeError(args, 3, unit, 'hgetex', context);
-    return ofTime ?? fieldsError(args, readFieldsAt(args));
+    return ofTime ?? fieldsError(hashFields, args, readFieldsAt(args));
   };
-  if (!isValid(context, args, reply, argumentError)) return;
+  if (!isValid(hashFields, context, args, reply, argumentError)) return;
   const deadline = unit === null ? 0 : dueOf(context, args, 3, unit);
   const persists = args.is(2, 'PERSIST');
   const first = readFieldsAt(args) + 2;
@@ -186,7 +188,8 @@ function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
       replyValue(context, hash, args, at, reply);
       if (!finds(hash, args, at)) continue;
       if (unit !== null) {
-        event = expireField(context, args, at, deadline) === 'deleted' ? 'hdel' : 'hexpire';
+        event =
+          expireField(hashFields, context, args, at, deadline) === 'deleted' ? 'hdel' : 'hexpire';
         changed?.push(at);
       } else if (persists && hash.deadline !== 0) {
         hash.setDeadline(args.bytes, args.start(at), args.end(at), 0);
@@ -200,7 +203,7 @@ function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
 }
 
 function hgetdel(context: ApplyContext, args: Args, reply: ReplySink): void {
-  if (!isValid(context, args, reply, () => fieldsError(args, 2))) return;
+  if (!isValid(hashFields, context, args, reply, () => fieldsError(hashFields, args, 2))) return;
   const take = (hash: HashItems, changed: ChangedFields) => {
     let isChanged = false;
     reply.array(args.count - 4);

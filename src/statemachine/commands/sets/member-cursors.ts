@@ -74,16 +74,21 @@ export function weighted(score: number, weight: number, isCounted: boolean): num
   return (isCounted ? 1 : score) * weight + 0;
 }
 
-type SortedItems = Pick<
+export type SortedItems = Pick<
   HeldTree,
   'bytes' | 'start' | 'end' | 'heldBytes' | 'exists' | 'read' | 'next' | 'skipTo' | 'close'
 >;
 
-/** Reads one of the merge's inputs. */
+/** If `isHeld`, the result is a frozen view, so the set may change in the meantime. */
+export function itemsOf(keyspace: StreamedView, tree: ItemTree, isHeld: boolean): SortedItems {
+  tree.seekAt(0);
+  return isHeld ? keyspace.holdTree(tree, Number.POSITIVE_INFINITY) : new PresentItems(tree);
+}
+
+/** Reads one of the merge's inputs, if it has no deadlines. */
 export class TreeCursor extends Cursor {
   private readonly items: SortedItems;
 
-  /** If `isHeld`, the cursor reads a frozen view, so the set may change in the meantime. */
   constructor(
     keyspace: StreamedView,
     private readonly operand: Operand,
@@ -91,11 +96,7 @@ export class TreeCursor extends Cursor {
     isHeld: boolean,
   ) {
     super();
-    const { tree } = openOperand(keyspace, operand);
-    tree.seekAt(0);
-    this.items = isHeld
-      ? keyspace.holdTree(tree, Number.POSITIVE_INFINITY)
-      : new PresentItems(tree);
+    this.items = itemsOf(keyspace, openOperand(keyspace, operand).tree, isHeld);
   }
 
   get heldBytes(): number {

@@ -3,12 +3,14 @@
  * is only opened while it is being read.
  */
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
+import { deadlineIn } from '../../keyspace/trees/hash-items.js';
 import { SetItems } from '../../keyspace/trees/set-items.js';
 import {
   MemberItem,
   SortedSetItems,
   type UseMember,
 } from '../../keyspace/trees/sorted-set-items.js';
+import { HashStrings } from '../hashes/hash-values.js';
 
 export type Operation = 'inter' | 'union' | 'diff';
 
@@ -18,7 +20,11 @@ export interface Operand {
   readonly hasScores: boolean;
   /** The factor for its scores. The members of a set have the score 1. */
   readonly weight: number;
+  /** Includes expired members that haven't been removed yet, because skipping them is work too. */
   readonly count: number;
+  readonly hasDeadlines: boolean;
+  /** Set if each member's score is its deadline (deadline.ts), or 0 if it has none. */
+  readonly isScoredByDeadline?: true;
   readonly charge: number;
   /** True if its tree begins with the members in the order of their hashes. */
   readonly isSorted: boolean;
@@ -52,11 +58,43 @@ export function operandAt(
   weight = 1,
 ): Operand | null {
   if (record === ABSENT) return null;
-  const { count, tree, isSorted } = openOperand(keyspace, { record, hasScores });
-  return { record, hasScores, weight, count, charge: tree.charge, isSorted };
+  const { count, hasDeadlines, tree, isSorted } = openOperand(keyspace, { record, hasScores });
+  return { record, hasScores, weight, count, hasDeadlines, charge: tree.charge, isSorted };
 }
 
-/** Visits the members of an operand in the order of its tree, until `use` returns false. */
+export const haveDeadlines = (sets: Operands) => sets.some((set) => set?.hasDeadlines);
+
+/** Makes a merge treat the members' deadlines as their scores, so that it can combine them. */
+export function scoredByDeadline(sets: Operands): Operands {
+  return sets.map(
+    (set) =>
+      set && (set.hasDeadlines ? { ...set, isScoredByDeadline: true } : { ...set, weight: 0 }),
+  );
+}
+
+/** Decodes the items of a set that has deadlines, as of the moment at which it was opened. */
+export class TimedMember extends HashStrings {
+  score = 1;
+  private readonly deadlineOf: ((bytes: Uint8Array, start: number) => number) | null;
+
+  constructor(set: SetItems, { isScoredByDeadline }: Operand) {
+    super(set, 'fields');
+    const { skipped, now } = set;
+    this.deadlineOf = isScoredByDeadline
+      ? (bytes, start) => deadlineIn(bytes, start + skipped, now)
+      : null;
+  }
+
+  /** Sets `start`, `end` and `score` from an item. Returns false if its member has expired. */
+  read(bytes: Uint8Array, start: number, end: number): boolean {
+    if (this.isExpired?.(bytes, start)) return false;
+    this.locate(0, bytes, start, end);
+    this.score = this.deadlineOf?.(bytes, start) ?? 1;
+    return true;
+  }
+}
+
+/** Visits the live members of an operand in the order of its tree, until `use` returns false. */
 export function forEachMember(
   keyspace: StreamedView,
   operand: Operand,
@@ -66,10 +104,20 @@ export function forEachMember(
   const { tree } = set;
   const { nodes } = tree;
   const item = new MemberItem();
+  const timed =
+    operand.hasDeadlines && set instanceof SetItems ? new TimedMember(set, operand) : null;
   tree.seekAt(0);
   tree.exists();
   for (let left = operand.count; left > 0; left--, tree.next()) {
-    if (set instanceof SetItems) {
+    if (timed !== null) {
+      tree.read();
+      const { bytes, start, end } = nodes;
+      if (
+        timed.read(bytes, start, end) &&
+        use(bytes, timed.start, timed.end, timed.score) === false
+      )
+        return;
+    } else if (set instanceof SetItems) {
       set.readField();
       if (use(nodes.bytes, nodes.start, nodes.end, 1) === false) return;
     } else {

@@ -8,6 +8,7 @@ import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import {
   forEachMember,
   hasMember,
+  haveDeadlines,
   type Operand,
   type Operands,
   type Operation,
@@ -50,7 +51,7 @@ const copiedShare = 10;
  */
 export function mainPart(operation: Operation, parts: Operands): Operand | null {
   const held = parts.filter((part) => part !== null);
-  if (operation === 'inter' || held.length === 0) return null;
+  if (operation === 'inter' || held.length === 0 || haveDeadlines(held)) return null;
   const largest = held.reduce((one, other) => (other.count > one.count ? other : one));
   const main = operation === 'union' ? largest : parts[0]!;
   if (main === null || main.count < copiedMembersMin) return null;

@@ -19,6 +19,7 @@ import {
 import { MemberTable, tableMemberBytes } from './member-table.js';
 import { stepsPerResult } from './merge-costs.js';
 import { forEachMember, type Operand, type Operands, type Operation } from './operands.js';
+import { TimedCursor } from './timed-cursor.js';
 
 const probesPerStep = 4;
 
@@ -123,7 +124,9 @@ export class SetMerge {
     this.own?.hold(sets.length * cursorBytes);
     this.own?.work(sets.length * cursorSteps);
     for (const set of sets) {
-      const cursor = new TreeCursor(this.keyspace, set, isCounted, isHeld);
+      const cursor = set.hasDeadlines
+        ? new TimedCursor(this.keyspace, set, isCounted, isHeld, () => this.countRead())
+        : new TreeCursor(this.keyspace, set, isCounted, isHeld);
       cursor.rank = this.cursors.push(cursor);
     }
   }

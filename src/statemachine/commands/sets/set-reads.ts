@@ -4,12 +4,12 @@ import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import { SetEncoding, type SetItems } from '../../keyspace/trees/set-items.js';
+import type { SetItems } from '../../keyspace/trees/set-items.js';
 import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
 import { replyLimited } from '../../specs/reply-limit.js';
 import { allKeys, oneKey, readSpec, syntaxError, withKeyUses } from '../../specs/spec-helpers.js';
 import { replyItem, replyItems } from '../../values/item-replies.js';
-import { randomWanted, replyRandom } from '../../values/random-members.js';
+import { LivePositions, randomWanted, replyRandom } from '../../values/random-members.js';
 import { sendLong } from '../../values/streamed-replies.js';
 import { replyScan } from '../../values/tree-scan.js';
 import { HashStrings } from '../hashes/hash-values.js';
@@ -34,13 +34,14 @@ function has(set: SetItems | null, args: Args, index: number): boolean {
 function smembers(context: ReadContext, args: Args, reply: ReplySink): void {
   const set = openSet(context, args, reply);
   if (set === undefined) return;
-  reply.set(set?.count ?? 0);
-  if (set !== null) replyItems(context.keyspace, set.tree, members(set), reply);
+  if (set === null) return reply.set(0);
+  reply.set(set.liveCount);
+  replyItems(context.keyspace, set.tree, members(set), reply, { from: 0, count: set.count });
 }
 
 function scard(context: ReadContext, args: Args, reply: ReplySink): void {
   const set = openSet(context, args, reply);
-  if (set !== undefined) reply.integer(set?.count ?? 0);
+  if (set !== undefined) reply.integer(set?.liveCount ?? 0);
 }
 
 function sismember(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -64,17 +65,23 @@ function srandmember(context: ReadContext, args: Args, reply: ReplySink): void {
   if (wanted !== null) {
     if (set === null) reply.array(0);
     else replyRandom(context, set, wanted, members(set), reply);
-  } else if (set === null) reply.nil();
+  } else if (set === null || set.liveCount === 0) reply.nil();
   else {
-    set.at(context.random() % set.count);
-    replyItem(context.keyspace, set.tree, members(set), reply);
+    const strings = members(set);
+    const { isExpired } = strings;
+    set.at(
+      isExpired
+        ? new LivePositions(context, set, isExpired).random()
+        : context.random() % set.count,
+    );
+    replyItem(context.keyspace, set.tree, strings, reply);
   }
 }
 
 function sscan(context: ReadContext, args: Args, reply: ReplySink): void {
   replyScan(context, args, reply, () => {
     const set = openSet(context, args, reply);
-    const isCompact = set?.encoding !== SetEncoding.hashtable;
+    const isCompact = !set?.isHashtable;
     return set && { items: set, tree: set.tree, strings: members(set), isCompact };
   });
 }

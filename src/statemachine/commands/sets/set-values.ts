@@ -2,7 +2,7 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { type Int64, parseInt64 } from '../../bytes/numbers.js';
-import { SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
+import { SET_CODE, SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
 import type { ReadContext } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
 import { openTree, type TreeKind } from '../../values/tree-access.js';
@@ -11,7 +11,7 @@ import { type Operand, type Operands, type Operation, operandAt } from './operan
 import { areLarge, stepsOfSearches } from './set-algebra.js';
 
 /** The code of the type, as stored in the keyspace. */
-export const setCode = 9;
+export const setCode = SET_CODE;
 
 export const growing: TreeKind = { code: setCode, event: 's', grows: true };
 export const shrinking: TreeKind = { ...growing, grows: false };
@@ -72,10 +72,40 @@ export function addMember(set: SetItems, bytes: Uint8Array, from: number, to: nu
     }
   }
   if (!set.add(bytes, from, to)) return false;
+  chooseEncoding(set, length);
+  return true;
+}
+
+/** Call after adding a member of this length. */
+function chooseEncoding(set: SetItems, length: number): void {
   const isLong = set.hasInts
     ? set.count > intsMax
     : set.count > listpackMembersMax || length > listpackStringMax;
-  if (isLong) set.encoding = SetEncoding.hashtable;
+  if (isLong)
+    set.encoding = set.hasHadDeadlines ? SetEncoding.timedHashtable : SetEncoding.hashtable;
+}
+
+/** Call before a member gets a deadline. */
+export function allowDeadlines(set: SetItems): void {
+  const isLong = set.isHashtable || set.count > listpackMembersMax;
+  set.encoding = isLong ? SetEncoding.timedHashtable : SetEncoding.listpackex;
+}
+
+/**
+ * Like addMember(), but also gives the member a deadline (deadline.ts). If that is 0, a member that
+ * already exists keeps its own.
+ */
+export function addUntil(
+  set: SetItems,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  deadline: number,
+): boolean {
+  if (deadline === 0) return addMember(set, bytes, from, to);
+  allowDeadlines(set);
+  if (!set.setUntil(bytes, from, to, bytes, 0, 0, deadline)) return false;
+  chooseEncoding(set, to - from);
   return true;
 }
 

@@ -18,20 +18,22 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { replyItems } from '../../values/item-replies.js';
-import { admitsPicks } from '../../values/random-members.js';
+import { admitsPicks, LivePositions } from '../../values/random-members.js';
 import { changeTree, handleOf, storeTree } from '../../values/tree-access.js';
 import { HashStrings } from '../hashes/hash-values.js';
 import { stepsPerResult } from './merge-costs.js';
 import {
   forEachMember,
+  haveDeadlines,
   type Operand,
   type Operands,
   type Operation,
   openOperand,
+  scoredByDeadline,
 } from './operands.js';
 import { areLarge, mainPart, resultOf, visitResult } from './set-algebra.js';
 import { SetMerge } from './set-merge.js';
-import { addMember, findSets, growing, setCode, shrinking } from './set-values.js';
+import { addMember, addUntil, findSets, growing, setCode, shrinking } from './set-values.js';
 
 const described = { group: 'set', level: Level.sets } as const;
 
@@ -67,11 +69,20 @@ function smove(context: ApplyContext, args: Args, reply: ReplySink): void {
   const isHeld = sets.find(...member);
   reply.integer(isHeld ? 1 : 0);
   if (!isHeld || from === to) return;
+  const { deadline } = sets;
   changeTree(context, args, reply, shrinking, sets, (set) => {
     set.delete(...member);
     return 'srem';
   });
-  const add = () => (addMember(sets, ...member) ? 'sadd' : null);
+  // The member's deadline, or its lack of one, replaces the one in the destination.
+  const add = () => {
+    const isNew = addUntil(sets, ...member, deadline);
+    if (deadline !== 0) return isNew ? ['sadd', 'sexpire'] : 'sexpire';
+    if (isNew) return 'sadd';
+    if (sets.deadline === 0) return null;
+    sets.setDeadline(...member, 0);
+    return 'spersist';
+  };
   // `shrinking` skips the memory check, which could refuse after the member has been removed.
   changeTree(context, args, reply, shrinking, sets, add, 2);
 }
@@ -95,26 +106,42 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (record === null) return;
   const hasNoCount = args.count === 2;
   const count = popped(args)!;
-  if (record === ABSENT || count === 0) return hasNoCount ? reply.nil() : reply.set(0);
-  keyspace.openTree(record, sets);
+  if (record !== ABSENT) keyspace.openTree(record, sets);
+  const live = record === ABSENT ? 0 : sets.liveCount;
+  if (live === 0 || count === 0) return hasNoCount ? reply.nil() : reply.set(0);
   // Popping the whole set is streamed, but a partial pop is sent at once, so it must fit.
-  if (!hasNoCount && count < sets.count && !admitsPicks(keyspace, sets, count, reply)) return;
-  if (!hasNoCount) reply.set(Math.min(count, sets.count));
-  if (count >= sets.count) {
-    replyItems(keyspace, sets.tree, new HashStrings(sets, 'fields'), reply);
+  if (!hasNoCount && count < live && !admitsPicks(keyspace, sets, count, reply)) return;
+  if (!hasNoCount) reply.set(Math.min(count, live));
+  if (count >= live) {
+    replyItems(keyspace, sets.tree, new HashStrings(sets, 'fields'), reply, {
+      from: 0,
+      count: sets.count,
+    });
     context.notify('s', 'spop', args, 1);
     return removeKey(context, args, 1, record);
   }
   changeTree(context, args, reply, shrinking, sets, (set) => {
     const { nodes } = set.tree;
+    const positions = live < set.count ? livePicks(context, set, count) : null;
     for (let left = count; left > 0; left--) {
-      set.at(context.random() % set.count);
+      set.at(positions === null ? context.random() % set.count : positions[left - 1]!);
       set.readField();
       reply.bulk(nodes.bytes, nodes.start, nodes.end);
       set.remove();
     }
     return 'spop';
   });
+}
+
+/**
+ * Picks members of a set that also has expired ones. The positions are in ascending order, so they
+ * stay valid if the members are removed from the last one backward.
+ */
+function livePicks(context: ApplyContext, set: SetItems, count: number): Float64Array {
+  const positions = new LivePositions(context, set, set.expiredTest());
+  // Finding them may take a pass over the expired members.
+  context.keyspace.budget.visited(set.count - positions.count);
+  return Float64Array.from(positions.distinct(count)).sort();
 }
 
 /** SINTERSTORE, SUNIONSTORE and SDIFFSTORE. */
@@ -127,7 +154,7 @@ function store(operation: Operation): WriteSpec['apply'] {
     const main = mainPart(operation, sources);
     if (main === null) result.create();
     if (main !== null) changeCopy(keyspace, operation, main, sources, result);
-    else if (areLarge(operation, sources)) {
+    else if (areLarge(operation, sources) || haveDeadlines(sources)) {
       const refusal = createMerged(keyspace, operation, sources, result);
       if (refusal !== null) {
         keyspace.dropTree(handleOf(result));
@@ -161,7 +188,14 @@ function changeCopy(
   }
 }
 
-/** Builds the result by merging large sets. Returns the budget's error text, or null. */
+/** Of two deadlines, where 0 means none, returns the earlier one that exists. */
+const earlier = (one: number, other: number) => Math.min(one || other, other || one);
+
+/**
+ * Builds the result by merging the sets. Returns the budget's error text, or null. As in Redis, a
+ * member gets its latest deadline in a union and its earliest in an intersection, and the sets in
+ * which it has none don't count.
+ */
 function createMerged(
   keyspace: StreamedView,
   operation: Operation,
@@ -171,13 +205,18 @@ function createMerged(
   const { budget } = keyspace;
   const steps = stepsPerResult(budget, operation, sources);
   const countMax = budget.stepsLeft / steps;
-  const merge = new SetMerge(keyspace, operation, sources, { isHeld: false });
+  const isTimed = haveDeadlines(sources);
+  const merge = new SetMerge(keyspace, operation, isTimed ? scoredByDeadline(sources) : sources, {
+    isHeld: false,
+    aggregate: operation === 'inter' ? earlier : Math.max,
+  });
   const refusal =
-    merge.visitAll(({ bytes, start, end }) => {
+    merge.visitAll(({ bytes, start, end }, score) => {
+      const deadline = isTimed ? score : 0;
       const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
       // Members arrive in hash order, so no search is needed. Byte 0 of a MemberKey is skipped.
-      if (isLarge) result.addLast(bytes, 1, end);
-      else addMember(result, bytes, start, end);
+      if (isLarge && deadline === 0) result.addLast(bytes, 1, end);
+      else addUntil(result, bytes, start, end, deadline);
       return result.count <= countMax;
     }) ?? budget.refusal(result.count * steps, 0);
   if (refusal !== null) budget.addToTransaction(result.count * steps);

@@ -19,6 +19,14 @@ export function limited(
   return { from, count: count < 0 ? length - from : Math.min(count, length - from) };
 }
 
+/**
+ * Returns true if SORT needs a copy of all members, to sort them or to leave out the expired ones.
+ * Otherwise, it only copies those that LIMIT selects.
+ */
+export function readsAll({ isSorted }: SortOptions, { strings }: Members): boolean {
+  return isSorted || Boolean(strings.isExpired);
+}
+
 /** Approximate memory of a string in a reply in addition to its bytes. */
 const elementBytes = 16;
 /** Memory of a value that GET has found, until it is sent. */
@@ -42,18 +50,19 @@ export class Sorting {
     private readonly context: ReadContext,
     args: Args,
     options: SortOptions,
-    { collection, strings, isOrdered }: Members,
+    members: Members,
   ) {
-    const { tree, count, membersFrom } = collection;
-    const { from, count: chosen } = limited(options, count);
-    const read = options.isSorted ? { from: 0, count } : { from, count: chosen };
+    const { collection, strings, isOrdered } = members;
+    const { tree, count, liveCount, membersFrom } = collection;
+    const { from, count: chosen } = limited(options, liveCount);
+    const read = readsAll(options, members) ? { from: 0, count } : { from, count: chosen };
     const isReversed = !options.isSorted && isOrdered && options.isDescending;
     if (read.count > 0) {
       tree.seekAt(membersFrom + (isReversed ? count - 1 - read.from : read.from));
     }
     this.held = context.keyspace.holdTree(tree, read.count, isReversed);
     this.sorted = new SortedElements(this.held, read.count, strings, context, args, options);
-    this.first = options.isSorted ? from : 0;
+    this.first = from - read.from;
     this.chosen = chosen;
     // A streamed reply outlives the bytes of its command.
     this.gets = options.gets.map((at) => new KeyPattern(new Uint8Array(args.view(at))));

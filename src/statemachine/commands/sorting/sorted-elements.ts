@@ -90,12 +90,14 @@ export class SortedElements {
       held.next()
     ) {
       held.read();
+      left -= stepBytes;
+      if (strings.isExpired?.(held.bytes, held.start)) continue;
       strings.locate(0, held.bytes, held.start, held.end);
       elements.add(held.bytes, strings.start, strings.end);
       if (!this.weigh(elements.count - 1)) return notNumbers;
       if (this.byteLength > agreedLimits.sortedBytesMax)
         return this.allowance.budget.noteLimit(tooLarge);
-      left -= stepBytes + strings.end - strings.start;
+      left -= strings.end - strings.start;
     }
     return null;
   }

@@ -1,7 +1,7 @@
 /**
  * Wraps an eviction policy to keep protected keys out of its queues: job queues, keys written with
- * SET ... NOEVICT, and keys under `keep-prefixes`. Each key's record says why it is protected
- * (`Protection`).
+ * SET ... NOEVICT, blessed keys, and keys under `keep-prefixes`. Each key's record says why it is
+ * protected (`Protection`).
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../memory/header.js';
@@ -67,6 +67,7 @@ export class ProtectingPolicy implements EvictionPolicy {
       const { records } = state;
       if (before === Protection.untilDue && records.hasDue(record) && !records.isDueImposed(record))
         return;
+      if (records.isBlessed(record)) return state.protect(record, Protection.blessed);
       if (before !== Protection.none) state.detach(record);
       this.policy.adopt(record);
     } else if (reason !== before) state.protect(record, reason);

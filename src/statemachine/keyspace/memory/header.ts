@@ -136,6 +136,8 @@ export const Num = {
   /** The memory for data on the smallest voter (0 if unknown), and that node's spare memory. */
   memoryCapacity: 216,
   memoryHeadroom: 217,
+  /** The number of blessed keys, including flushed ones that haven't been freed yet. */
+  blessedKeys: 218,
 } as const;
 
 /** How many of `nums` a snapshot stores. The rest are recomputed, or come from the settings. */

@@ -54,8 +54,14 @@ export interface KeyListener {
   invalidated?(bytes: Uint8Array, start: number, end: number, database: number): void;
   /** A fence has invalidated the absent keys under this prefix. No event follows. */
   fenced?(prefix: Uint8Array): void;
-  /** Lists the hash fields that the preceding event affected. */
-  fieldEvent?(name: string, key: Uint8Array, database: number, fields: readonly Uint8Array[]): void;
+  /** Lists the hash fields or set members that the preceding event affected. */
+  fieldEvent?(
+    kind: EventClass,
+    name: string,
+    key: Uint8Array,
+    database: number,
+    fields: readonly Uint8Array[],
+  ): void;
   /** A command has changed a consumer group in this key's stream, perhaps without an event. */
   regrouped?(bytes: Uint8Array, start: number, end: number, database: number): void;
   /** A logged command looked up a key that doesn't exist, perhaps because it was evicted. */

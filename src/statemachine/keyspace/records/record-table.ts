@@ -79,8 +79,18 @@ const PERSISTENT = -3;
  * Why a key is never evicted: a client has blocked on it (`waitedFor`), it is under `keep-prefixes`
  * (`byPrefix`), its value requires it, as a stream with consumer groups does (`byValue`), or it is
  * protected for as long as it has a TTL from a client (`untilDue`).
+ *
+ * A key has at most one of those reasons. `blessed` is a bit that BLESS sets independently of them,
+ * and only counts as the reason if there is no other.
  */
-export const Protection = { none: 0, waitedFor: 1, byPrefix: 2, byValue: 3, untilDue: 4 } as const;
+export const Protection = {
+  none: 0,
+  waitedFor: 1,
+  byPrefix: 2,
+  byValue: 3,
+  untilDue: 4,
+  blessed: 8,
+} as const;
 
 const PAGE_SHIFT = RECORD_PAGE_SHIFT;
 const GRANULE_SHIFT = 6;
@@ -482,6 +492,15 @@ export class RecordTable {
   }
 
   protection(record: number): number {
+    const reasons = this.reasonsOf(record);
+    return reasons & ~Protection.blessed || reasons;
+  }
+
+  isBlessed(record: number): boolean {
+    return (this.reasonsOf(record) & Protection.blessed) !== 0;
+  }
+
+  private reasonsOf(record: number): number {
     const isProtected =
       this.get(record, Field.queuePrevious) === PROTECTED && this.queue(record) === Queue.none;
     return isProtected ? this.get(record, Field.queueNext) : Protection.none;

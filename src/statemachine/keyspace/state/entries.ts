@@ -223,7 +223,8 @@ export class Entries {
    */
   isExempt(record: number): boolean {
     const kept = this.records.protection(record);
-    if (kept === Protection.none || kept === Protection.untilDue) return false;
+    if (kept === Protection.none || kept === Protection.untilDue || kept === Protection.blessed)
+      return false;
     const start = this.keyStart(record);
     return !this.shared.isCopy(this.buffer(record), start, start + this.records.keyLength(record));
   }
@@ -384,11 +385,17 @@ export class Entries {
     return this.listener?.fieldEvent !== undefined;
   }
 
-  reportFields(record: number, name: string, fields: readonly Uint8Array[]): void {
+  reportFields(
+    record: number,
+    kind: EventClass,
+    name: string,
+    fields: readonly Uint8Array[],
+  ): void {
     const { databases, records } = this.state;
     const start = this.keyStart(record);
     const key = this.buffer(record).subarray(start, start + records.keyLength(record));
     this.listenerOf(record)?.fieldEvent?.(
+      kind,
       name,
       key,
       databases.external(records.database(record)),

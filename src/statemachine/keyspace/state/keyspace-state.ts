@@ -299,10 +299,14 @@ export class KeyspaceState {
     return keys === 0 ? 0 : Math.floor(bytes / keys);
   }
 
-  /** Takes the key out of its queue, and protects it from eviction for `reason` (Protection). */
-  protect(record: number, reason: number): void {
+  /**
+   * Takes the key out of its queue, and protects it from eviction for `reason` (Protection). By
+   * default, a blessed key stays blessed.
+   */
+  protect(record: number, reason: number, isBlessed = this.records.isBlessed(record)): void {
     this.detach(record);
-    this.records.setProtection(record, reason);
+    this.records.setProtection(record, isBlessed ? reason | Protection.blessed : reason);
+    if (isBlessed) this.header.nums[Num.blessedKeys]!++;
     this.countProtected(record, 1, this.chargeOf(record));
   }
 
@@ -344,6 +348,7 @@ export class KeyspaceState {
           this.records.setPersistent(record, false);
         }
         if (this.records.protection(record) === Protection.none) break;
+        if (this.records.isBlessed(record)) this.header.nums[Num.blessedKeys]!--;
         this.countProtected(record, -1, -this.chargeOf(record));
         this.records.setProtection(record, Protection.none);
         break;

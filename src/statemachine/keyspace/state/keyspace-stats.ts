@@ -50,6 +50,11 @@ export class KeyspaceStats {
     return this.evicted - this.num(Num.evictedUnlinked);
   }
 
+  /** Includes the flushed keys that haven't been freed yet. */
+  get blessedKeys(): number {
+    return this.num(Num.blessedKeys);
+  }
+
   get keysWithTtl(): number {
     return this.state().header.ints[Int.keysWithTtl]! - this.num(Num.flushedKeysWithTtl);
   }

@@ -4,12 +4,37 @@
  */
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import { HASH_BYTES, MemberItems } from './member-items.js';
+import { HashItems } from './hash-items.js';
+import { lengthBytes } from './lengths.js';
+import { HASH_BYTES } from './member-items.js';
 
-/** The values of Collection.encoding for sets. `intsN` is an intset with N bytes per integer. */
-export const SetEncoding = { ints2: 0, ints4: 1, ints8: 2, listpack: 3, hashtable: 4 } as const;
+/** The code of the type, as stored in the keyspace. */
+export const SET_CODE = 9;
 
-export class SetItems extends MemberItems {
+/**
+ * The values of Collection.encoding for sets. `intsN` is an intset with N bytes per integer. A set
+ * gets one of the last two with its first deadline, and never goes back.
+ */
+export const SetEncoding = {
+  ints2: 0,
+  ints4: 1,
+  ints8: 2,
+  listpack: 3,
+  hashtable: 4,
+  listpackex: 5,
+  timedHashtable: 6,
+} as const;
+
+export class SetItems extends HashItems {
+  /** True if a member has ever had a deadline, which a copy of the set may still have. */
+  get hasHadDeadlines(): boolean {
+    return this.encoding >= SetEncoding.listpackex;
+  }
+
+  get isHashtable(): boolean {
+    return this.encoding === SetEncoding.hashtable || this.encoding === SetEncoding.timedHashtable;
+  }
+
   get hasInts(): boolean {
     return this.encoding <= SetEncoding.ints8;
   }
@@ -20,7 +45,7 @@ export class SetItems extends MemberItems {
    */
   add(bytes: Uint8Array, from: number, to: number): boolean {
     const isHeld = this.find(bytes, from, to);
-    if (!isHeld) this.put(isHeld, bytes, from, to, bytes, 0, 0);
+    if (!isHeld) this.putVisible(isHeld, bytes, from, to, bytes, 0, 0);
     return !isHeld;
   }
 
@@ -35,9 +60,18 @@ export class SetItems extends MemberItems {
     this.count++;
   }
 
+  /** Leaves out expired members, which a scan couldn't move to. */
+  override sortedFields(): Uint8Array[] {
+    const fields = super.sortedFields();
+    if (this.liveCount === this.count) return fields;
+    return fields.filter((item) =>
+      this.find(item, HASH_BYTES + lengthBytes(item[HASH_BYTES]!), item.length),
+    );
+  }
+
   /** Keeps the integers sorted, by finding the position with a binary search. */
   protected override choosePosition(): void {
-    if (!this.hasInts) return;
+    if (!this.hasInts) return super.choosePosition();
     const { tree, nodes } = this;
     // An integer is short, so its length takes one byte.
     const value = parseInt64(this.item, HASH_BYTES + 1, this.fieldEnd)!;

@@ -18,7 +18,7 @@ import type { Args } from '../../../resp/args.js';
 import { nullSink } from '../../../resp/reply-sink.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
 import { specByName } from '../../commands/client-commands.js';
-import { typeOfDump, valueTypes } from '../../commands/value-types.js';
+import { levelOfValue, typeOfDump, valueTypes } from '../../commands/value-types.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { DATABASES_MAX } from '../../keyspace/records/databases.js';
 import { byWall, deadlineAtWall, imposed, isImposed } from '../../keyspace/records/deadline.js';
@@ -43,6 +43,8 @@ export const Mark = {
   imposed: 'imposed',
   /** The string is marked as reloadable, so the copy is too. */
   reloadable: 'reloadable',
+  /** The key is blessed. A copy that arrives without this mark loses its blessing. */
+  blessed: 'blessed',
 } as const;
 
 /** The commands that may be used to update a large collection's members. */
@@ -62,7 +64,7 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
   const number = Number(database);
   if (!(number >= 0 && number < DATABASES_MAX)) return true;
   context.database = number;
-  const { keyspace, nowMs } = context;
+  const { nowMs } = context;
   const marks = context.level < Level.protectedCopies ? [] : words;
   const due = deadlineOf(context, Number(dueMs), marks);
   const key = at + 1;
@@ -73,17 +75,26 @@ export function applyCopied(context: ApplyContext, args: Args, at: number): bool
     const isReloadable = context.level >= Level.reloadableKeys && marks.includes(Mark.reloadable);
     putCopy(context, args, key, args.view(at + 2), 0, due, isReloadable);
   } else restoreCopy(context, args, key, due);
-  if (marks.includes(Mark.kept)) {
-    const record = keyspace.find(args.bytes, args.start(key), args.end(key), number);
-    if (record !== ABSENT) keyspace.protectKey(record);
-  }
+  protectCopy(context, args, key, marks);
   return true;
+}
+
+function protectCopy(context: ApplyContext, args: Args, key: number, marks: readonly string[]) {
+  const { keyspace, database, level } = context;
+  const isKept = marks.includes(Mark.kept);
+  const isBlessed = level >= Level.blessedKeys && marks.includes(Mark.blessed);
+  if (!isKept && !isBlessed && keyspace.stats.blessedKeys === 0) return;
+  const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
+  if (record === ABSENT) return;
+  if (isKept) keyspace.protectKey(record);
+  if (keyspace.setBlessed(record, isBlessed))
+    context.notify('g', isBlessed ? 'bless' : 'unbless', args, key);
 }
 
 /** Returns the cluster level that is needed for the change whose arguments start at `at`. */
 export function levelOfCopied(args: Args, at: number): number {
   const form = args.text(at, 1);
-  if (form === Form.dump) return typeOfDump(args.view(at + 2))?.level ?? firstLevel;
+  if (form === Form.dump) return levelOfValue(args.view(at + 2));
   let level = firstLevel;
   for (const [name] of form === Form.members ? unpackWords(args, at + 1) : []) {
     level = Math.max(level, specByName(name)?.level ?? firstLevel);

@@ -18,7 +18,7 @@
  *   step that may evict, the type (u8) comes first, because the target may have evicted the value.
  *
  * The kinds `whole` and `seal` have the bit RELOADABLE_KIND for a string that is marked as
- * reloadable.
+ * reloadable. Those two, `open` and `openMarked` have the bit BLESSED_KIND for a blessed key.
  *
  * A key's *facts* are its marks (u8, see `KeyMark`), its deadline (f64) if it has one, and a tree's
  * handle. Other numbers use the variable-length encoding of lengths.ts. Keys and strings are
@@ -48,6 +48,7 @@ export const RecordKind = {
   openMarked: 6,
 } as const;
 export const RELOADABLE_KIND = 128;
+export const BLESSED_KIND = 64;
 /**
  * The bits of a key's marks, which say that it has a deadline (`due`), is protected from eviction
  * (`kept`), was changed in place as by APPEND (`edited`), or may be evicted (`evictable`). If
@@ -110,7 +111,7 @@ export class MovedKeys {
   whole(record: number): void {
     const { keyspace } = this;
     const type = keyspace.typeOf(record);
-    this.begin(RecordKind.whole | this.reloadableBit(record), record);
+    this.begin(RecordKind.whole | this.kindBits(record), record);
     this.bytes[this.length++] = type;
     if (isTree(type)) {
       const { nodes } = keyspace;
@@ -160,7 +161,8 @@ export class MovedKeys {
 
   open(record: number): void {
     const shape = this.shapeOf(record);
-    this.begin(this.mayEvict ? RecordKind.openMarked : RecordKind.open, record);
+    const kind = this.mayEvict ? RecordKind.openMarked : RecordKind.open;
+    this.begin(kind | this.blessedBit(record), record);
     this.bytes[this.length++] = shape;
     this.bytes[this.length++] = shape >>> 8;
     if (this.mayEvict) this.bytes[this.length++] = this.openingMarks(record);
@@ -207,13 +209,20 @@ export class MovedKeys {
   }
 
   seal(record: number): void {
-    this.begin(RecordKind.seal | this.reloadableBit(record), record);
+    this.begin(RecordKind.seal | this.kindBits(record), record);
     if (this.mayEvict) this.bytes[this.length++] = this.keyspace.typeOf(record);
     this.facts(record);
   }
 
-  private reloadableBit(record: number): number {
-    return this.keyspace.isMarkedReloadable(record) ? RELOADABLE_KIND : 0;
+  private kindBits(record: number): number {
+    return (
+      (this.keyspace.isMarkedReloadable(record) ? RELOADABLE_KIND : 0) | this.blessedBit(record)
+    );
+  }
+
+  /** If this changes, a value sent in pieces must be opened again, as for openingMarks(). */
+  blessedBit(record: number): number {
+    return this.keyspace.isBlessed(record) ? BLESSED_KIND : 0;
   }
 
   private facts(record: number): void {

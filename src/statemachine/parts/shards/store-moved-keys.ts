@@ -12,7 +12,14 @@ import { Collection, HANDLE_BYTES, isTree, setRootIn } from '../../keyspace/tree
 import type { ItemTree } from '../../keyspace/trees/item-tree.js';
 import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
 import { handleOf } from '../../values/tree-access.js';
-import { KeyMark, RELOADABLE_KIND, RecordKind, USES_SHIFT, untilDueMarks } from './moved-keys.js';
+import {
+  BLESSED_KIND,
+  KeyMark,
+  RELOADABLE_KIND,
+  RecordKind,
+  USES_SHIFT,
+  untilDueMarks,
+} from './moved-keys.js';
 
 /** Gives access to the raw items of a collection of any type, without interpreting them. */
 class BareItems extends Collection {}
@@ -47,6 +54,7 @@ class BatchReader {
   /** The current key's KeyMark bits. */
   private marks = 0;
   private isReloadable = false;
+  private isBlessed = false;
   private readonly sorted: BareItems;
   private readonly unsorted: BareItems;
 
@@ -62,9 +70,10 @@ class BatchReader {
 
   /** Stores the next entry. Returns false if the batch must be refused, as its keys don't fit. */
   storeNext(): boolean {
-    const kindAndBit = this.byte();
-    const kind = kindAndBit & ~RELOADABLE_KIND;
-    this.isReloadable = kindAndBit !== kind;
+    const kindAndBits = this.byte();
+    const kind = kindAndBits & ~(RELOADABLE_KIND | BLESSED_KIND);
+    this.isReloadable = (kindAndBits & RELOADABLE_KIND) !== 0;
+    this.isBlessed = (kindAndBits & BLESSED_KIND) !== 0;
     this.database = this.byte();
     this.text(this.key);
     if ((kind === RecordKind.whole || kind === RecordKind.open) && !this.hasRoom()) return false;
@@ -143,7 +152,9 @@ class BatchReader {
       items.create(form);
       this.value.set(handleOf(items), 0, HANDLE_BYTES);
     }
-    return this.keyspace.put(this.key, this.value, 0, this.database, type);
+    const record = this.keyspace.put(this.key, this.value, 0, this.database, type);
+    this.keyspace.setBlessed(record, this.isBlessed);
+    return record;
   }
 
   private range(record: number): void {
@@ -229,6 +240,7 @@ class BatchReader {
 
   /** Gives the key the protection, edited flag and use count that its marks describe. */
   private mark(record: number): void {
+    this.keyspace.setBlessed(record, this.isBlessed);
     if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
     else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
