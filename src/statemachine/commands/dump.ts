@@ -10,6 +10,7 @@ import { ABSENT } from '../keyspace/keyspace-view.js';
 import { deadlineAtWall } from '../keyspace/records/deadline.js';
 import { chargeIn, isTree } from '../keyspace/trees/collection.js';
 import { isDump, kindOfDump, openDump } from '../payloads/dump-format.js';
+import { bitmapKind } from '../payloads/roaring.js';
 import { largerThanMemory } from '../specs/apply-write.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 import { removeOrInvalidate } from '../specs/key-access.js';
@@ -150,14 +151,16 @@ function levelOfDump(payload: Uint8Array): number {
 /**
  * Returns the length of the value in a payload. It only measures trees if `ofTrees` is true, and
  * otherwise only strings. It returns 0 for other values and for a damaged payload, such as one that
- * claims to expand by more than the highest possible compression ratio.
+ * claims to expand by more than the highest possible compression ratio. A sparse bitmap has no such
+ * ratio.
  */
 function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): number {
   const payload = args.view(3);
   const type = knownType(context, payload);
   if (type === null || isTree(type.code) !== ofTrees) return 0;
   const bytes = type.restoredBytes(openDump(payload, undefined, context.level));
-  return bytes > payload.length * growthMax ? 0 : bytes;
+  const bytesMax = payload[0] === bitmapKind ? stringBytesMax : payload.length * growthMax;
+  return bytes > bytesMax ? 0 : bytes;
 }
 
 function unpackedGrowth(context: ReadContext, args: Args): number {

@@ -12,6 +12,7 @@ import {
 } from '../../payloads/dump-format.js';
 import type { DumpReader } from '../../payloads/dump-reader.js';
 import { listpackOf, readListpack } from '../../payloads/listpack.js';
+import { readTemplateHash, TemplateKind } from '../../payloads/template-hashes.js';
 import { readZiplist } from '../../payloads/ziplist.js';
 import { readZipmap } from '../../payloads/zipmap.js';
 import { replyDumped } from '../../values/dumped-items.js';
@@ -45,6 +46,8 @@ export const Kind = {
   // Valkey also uses the type byte 22, so an offset is added to tell it from `oldTimed`.
   ofValkey: valkeyKinds + 22,
 } as const;
+/** Hashes with a template become ordinary ones. */
+export const templateKinds: readonly number[] = [TemplateKind.packed, TemplateKind.listed];
 type ReadPacked = (bytes: Uint8Array, level: number) => Uint8Array[] | null;
 const readPacked: Readonly<Record<number, ReadPacked>> = {
   [Kind.zipmap]: readZipmap,
@@ -89,7 +92,8 @@ export function restoreFields(
 }
 
 /** Returns true if the payload's format has room for a deadline on each field. */
-export const isTimed = ({ kind }: DumpReader) => kind >= Kind.oldTimed;
+export const isTimed = ({ kind }: DumpReader) =>
+  kind >= Kind.oldTimed && !templateKinds.includes(kind);
 
 /**
  * Passes each field of a payload to `add`. Returns false if the payload is damaged or `add`
@@ -103,6 +107,9 @@ export function readFields(payload: DumpReader, add: AddField): boolean {
       return readStrings(payload, add, () => payload.number());
     case Kind.timed:
       return readStrings(payload, add, timeReader(payload));
+    case TemplateKind.packed:
+    case TemplateKind.listed:
+      return readTemplateHash(payload, (field, value) => add(field, value, 0));
     case Kind.ofValkey:
       return readStringsOfValkey(payload, add);
     default:

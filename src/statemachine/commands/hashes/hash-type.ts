@@ -19,6 +19,7 @@ import {
   payloadForValkey,
   readFields,
   restoreFields,
+  templateKinds,
 } from './hash-payload.js';
 import { hashReads } from './hash-reads.js';
 import { Encoding, HashStrings, hashCode } from './hash-values.js';
@@ -103,7 +104,8 @@ export const hashType: ValueType = {
   dump: (keyspace: StreamedView, record: number, reply: ReplySink) =>
     dumpHash(keyspace, open(keyspace, record), reply),
   dumpForValkey: (payload) => (isTimed(payload) ? payloadForValkey(payload) : null),
-  dumpKinds: Object.values(Kind),
+  dumpKinds: [...Object.values(Kind), ...templateKinds],
+  kindLevels: Object.fromEntries(templateKinds.map((kind) => [kind, Level.movesWhenFull])),
   restore: (payload, keyspace) =>
     newTree(keyspace, keyspace.collection(HashItems), (hash) =>
       restoreFields(hash, payload, keyspace),

@@ -1,4 +1,4 @@
-/** Streamed replies that compute SINTER, SUNION, SDIFF, SINTERCARD and ZINTERCARD in steps. */
+/** Streamed replies that compute SINTER, SUNION, SDIFF and their counts in steps. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { collectStep } from '../../bytes/capacity-error.js';

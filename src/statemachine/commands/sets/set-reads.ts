@@ -3,7 +3,6 @@
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { parseInt64 } from '../../bytes/numbers.js';
 import type { SetItems } from '../../keyspace/trees/set-items.js';
 import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
 import { replyLimited } from '../../specs/reply-limit.js';
@@ -13,9 +12,10 @@ import { LivePositions, randomWanted, replyRandom } from '../../values/random-me
 import { sendLong } from '../../values/streamed-replies.js';
 import { replyScan } from '../../values/tree-scan.js';
 import { HashStrings } from '../hashes/hash-values.js';
-import { MergedCount, MergedMembers } from './merged-replies.js';
+import { MergedMembers } from './merged-replies.js';
 import type { Operation } from './operands.js';
 import { areLarge, resultOf, visitResult } from './set-algebra.js';
+import { setCounts } from './set-counts.js';
 import { SetMerge } from './set-merge.js';
 import { findSets, openSet } from './set-values.js';
 
@@ -115,39 +115,6 @@ function combine(operation: Operation): ReadSpec['read'] {
   };
 }
 
-/** Returns the limit of SINTERCARD, where 0 means none, or an error text. */
-function cardLimit(args: Args, numberOfKeys: number): number | string {
-  let limit = 0;
-  for (let at = 2 + numberOfKeys; at < args.count; at += 2) {
-    if (!args.is(at, 'LIMIT') || at + 1 >= args.count) return syntaxError;
-    const parsed = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
-    if (parsed === null || parsed < 0) return "ERR LIMIT can't be negative";
-    limit = Number(parsed);
-  }
-  return limit;
-}
-
-function sintercard(context: ReadContext, args: Args, reply: ReplySink): void {
-  const numberOfKeys = parseInt64(args.bytes, args.start(1), args.end(1));
-  if (numberOfKeys === null || numberOfKeys < 1) {
-    return reply.error('ERR numkeys should be greater than 0');
-  }
-  if (numberOfKeys > args.count - 2) {
-    return reply.error("ERR Number of keys can't be greater than number of args");
-  }
-  const limit = cardLimit(args, Number(numberOfKeys));
-  if (typeof limit === 'string') return reply.error(limit);
-  const sets = findSets(context, args, 2, 2 + Number(numberOfKeys), reply, 'inter');
-  if (sets === null) return;
-  if (areLarge('inter', sets)) {
-    const merge = new SetMerge(context.keyspace, 'inter', sets, { isHeld: true });
-    return sendLong(new MergedCount(merge, limit), reply);
-  }
-  let count = 0;
-  visitResult(context.keyspace, 'inter', sets, () => ++count !== limit);
-  reply.integer(count);
-}
-
 export const setReads: readonly ReadSpec[] = [
   readSpec(230, 'smembers', 2, { ...slow, summary: 'Reads a whole set.' }, smembers),
   readSpec(
@@ -212,19 +179,5 @@ export const setReads: readonly ReadSpec[] = [
       combine(operation),
     ),
   ),
-  readSpec(
-    239,
-    'sintercard',
-    -3,
-    {
-      ...slow,
-      keys: { first: 2, last: -1, step: 1, countAt: 1 },
-      flags: ['movablekeys'],
-      since: '7.0.0',
-      complexity: 'O(N*M)',
-      summary: 'Counts the members that all sets share.',
-      syntax: 'numkeys key [key ...] [LIMIT limit]',
-    },
-    sintercard,
-  ),
+  ...setCounts,
 ];

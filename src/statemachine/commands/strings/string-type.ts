@@ -1,7 +1,7 @@
 /** Defines the string value type: its commands, Redis encodings and payloads. */
 
 import { agreedLimits } from '../../../agreed-limits.js';
-import { firstLevel } from '../../../levels.js';
+import { firstLevel, Level } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { KeyspaceView, StreamedView } from '../../keyspace/keyspace-view.js';
@@ -97,6 +97,7 @@ export const stringType: ValueType = {
   encodingOf,
   dump,
   dumpKinds: [stringKind, bitmapKind],
+  kindLevels: { [bitmapKind]: Level.movesWhenFull },
   restore: (payload) => (payload.kind === bitmapKind ? readBitmap(payload) : payload.string()),
   restoredBytes: (payload) =>
     payload.kind === bitmapKind ? Math.max(0, payload.length()) : payload.stringBytes(),
