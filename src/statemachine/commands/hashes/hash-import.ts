@@ -75,7 +75,7 @@ function importHash(context: ApplyContext, args: Args, reply: ReplySink): void {
   });
   context.put(args, keyAt, value!, 0, hashCode);
   context.notify('h', 'hset', args, keyAt);
-  keyspace.listener?.fieldEvent?.('hset', args.view(keyAt), context.database, fields);
+  keyspace.listener?.fieldEvent?.('h', 'hset', args.view(keyAt), context.database, fields);
   reply.ok();
 }
 
