@@ -30,7 +30,7 @@ const endings: Readonly<Record<string, string>> = {
   string: '0 9,k1,k2 LEN,k3 IDX',
   bitmap: '1,0 -1,GET u8 3',
   list: '3,0 -1,e3,e4 COUNT 0',
-  set: '0,5,-9,s1,s2 s3,0 COUNT 40',
+  set: '0,5,-9,s1,s2 s3,0 COUNT 40,MEMBERS 2 m1 m2',
   hash: '0,f1,5 WITHVALUES,0 COUNT 40,FIELDS 2 f1 f2',
   'sorted-set': '0,m1,-4,0 -1,0 99 WITHSCORES,99 0,- +,+ -',
   geo: 'm1 m2,0 0 9000 km,9 9000 km,FROMLONLAT 0 0 BYRADIUS 9000 km ASC WITHDIST',
@@ -45,6 +45,9 @@ const reader = "return redis.call('EXISTS', KEYS[1])";
 const irregular: Readonly<Record<string, (draw: Draw) => readonly string[]>> = {
   keys: (draw) => [`${draw.key()}*`],
   scan: (draw) => [String(draw.below(9)), 'COUNT', '20'],
+  'bless|set': (draw) => [draw.key(), 'NO-EVICT'],
+  'bless|clear': (draw) => [draw.key(), 'NO-EVICT'],
+  'bless|scan': (draw) => [String(draw.below(9)), 'NO-EVICT', 'COUNT', '2'],
   xread: (draw) => ['COUNT', '5', 'STREAMS', `x${draw.below(2)}`, '0'],
   'json.debug': (draw) => ['MEMORY', `j${draw.below(3)}`],
   eval_ro: (draw) => [reader, '1', draw.key()],

@@ -41,6 +41,7 @@ export function largeChanges(count: number): LargeChanges {
   const sorted = ['ZUNIONSTORE', 'x', '2', 'sorted', 'others'];
   const script = `redis.call('${set.join("', '")}') return redis.call('DEL', 'x')`;
   const fields = ['FIELDS', all, ...members];
+  const ofSet = ['MEMBERS', all, ...members];
   const stream = ['COPY', 'stream', 'x', 'REPLACE'];
   const document = ['JSON.SET', 'x', '$', JSON.stringify({ a: members, b: [members], n: 1 })];
   const ids = members.map((_, at) => `${at + 1}-0`);
@@ -108,6 +109,11 @@ export function largeChanges(count: number): LargeChanges {
       hgetdel: [hash, ['HGETDEL', 'x', ...fields]],
       hdel: [hash, ['HDEL', 'x', ...members]],
       srem: [set, ['SREM', 'x', ...members]],
+      saddex: [['SADDEX', 'x', 'PX', '1', ...ofSet]],
+      sexpire: [set, ['SEXPIRE', 'x', '0', ...ofSet]],
+      spexpire: [set, ['SPEXPIRE', 'x', '1', ...ofSet]],
+      sexpireat: [set, ['SEXPIREAT', 'x', '1', ...ofSet]],
+      spexpireat: [set, ['SPEXPIREAT', 'x', '1', ...ofSet]],
       spop: [set, ['SPOP', 'x', all]],
       sinterstore: [['SINTERSTORE', 'x', 'set', 'others']],
       sunionstore: [set],
@@ -169,6 +175,7 @@ export const smallChanges: readonly string[] = [
   'swapdb',
   'persist',
   'hpersist',
+  'spersist',
   'incr',
   'decr',
   'incrby',

@@ -85,6 +85,11 @@ const member = (draw: Draw) => draw.of([String(draw.below(900)), `m${draw.below(
 const members = (draw: Draw) =>
   Array.from({ length: 1 + draw.below(draw.below(10) === 0 ? 300 : 4) }, () => member(draw));
 
+const memberList = (draw: Draw) => {
+  const names = members(draw);
+  return ['MEMBERS', String(names.length), ...names];
+};
+
 const list = (draw: Draw) => draw.of([`l${draw.below(4)}`, `l${draw.below(4)}`, draw.key()]);
 const index = (draw: Draw) => String(draw.below(600) - 300);
 /** Enough elements for trees of several levels, some of which have blocks of their own. */
@@ -223,6 +228,21 @@ export const writeSamples: Readonly<Record<string, Sample>> = {
   srem: (draw) => [set(draw), member(draw), member(draw)],
   smove: (draw) => [set(draw), set(draw), member(draw)],
   spop: (draw) => [set(draw), ...draw.of([[], ['3'], ['100']])],
+  saddex: (draw, nowMs) => [
+    set(draw),
+    ...draw.of([[], [], ['MNX'], ['MXX']]),
+    ...draw.of([[], ['KEEPTTL'], ['PX', millis(draw)], ['PXAT', due(draw, nowMs)]]),
+    ...memberList(draw),
+  ],
+  sexpire: (draw) => [set(draw), seconds(draw), ...condition(draw), ...memberList(draw)],
+  spexpire: (draw) => [set(draw), millis(draw), ...condition(draw), ...memberList(draw)],
+  sexpireat: (draw, nowMs) => [
+    set(draw),
+    String(Math.floor(nowMs / 1000) + draw.below(10)),
+    ...memberList(draw),
+  ],
+  spexpireat: (draw, nowMs) => [set(draw), due(draw, nowMs), ...memberList(draw)],
+  spersist: (draw) => [set(draw), ...memberList(draw)],
   sinterstore: (draw) => [set(draw), set(draw), set(draw)],
   sunionstore: (draw) => [set(draw), set(draw), set(draw)],
   sdiffstore: (draw) => [set(draw), set(draw), set(draw)],

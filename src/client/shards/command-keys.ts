@@ -13,7 +13,7 @@ const withoutKeys = names(
 );
 /** Their first key follows a subcommand, an operation, or the number of keys. */
 const keyIsSecond = names(
-  'bitop ft.cursor himport json.debug lmpop memory msetex object sdiffcard sintercard ' +
+  'bitop bless ft.cursor himport json.debug lmpop memory msetex object sdiffcard sintercard ' +
     'sunioncard tgcache xgroup xinfo zdiff zinter zintercard zmpop zunion',
 );
 /** Their second argument is the number of keys, and the keys follow it. */

@@ -7,7 +7,13 @@ import {
 } from '../../move/repeatable-commands.js';
 import type { Args } from '../../resp/args.js';
 import type { CommandName, StreamedView } from '../../statemachine/api/keys.js';
-import { ListItems, typeOfValue, type Words } from '../../statemachine/api/values.js';
+import {
+  ListItems,
+  SET_CODE,
+  SetItems,
+  typeOfValue,
+  type Words,
+} from '../../statemachine/api/values.js';
 
 /** What is known of the changes of one key by one command. */
 export interface KeyEdit {
@@ -24,13 +30,19 @@ export interface AppliedWrite {
 }
 
 const newConsumer = 'xgroup-createconsumer';
-/** Events that change neither members nor bytes. Replicas hide expired fields by themselves. */
-const withoutValue: ReadonlySet<string> = new Set(['expire', 'persist', 'hexpired', newConsumer]);
+/** Events that change neither members nor bytes. Replicas hide expired members by themselves. */
+const withoutValue: ReadonlySet<string> = new Set([
+  'expire',
+  'persist',
+  'hexpired',
+  'sexpired',
+  newConsumer,
+]);
 /**
  * Hash, stream, sorted set, set and JSON events, whose commands report the members that they
- * change. `s[ap]` matches `sadd` and `spop`.
+ * change. `s[aep]` matches `sadd`, `sexpire`, `spersist` and `spop`.
  */
-const afterMembers = /^(h|x|z|s[ap]|srem|json\.)/;
+const afterMembers = /^(h|x|z|s[aep]|srem|json\.)/;
 /** Events that replace the value, or change it without reporting which members. */
 const ofWhole = /store$|^(xgroup-(create|destroy|delconsumer)|xsetid)$/;
 /** Commands that add at most one element to an end of a list, and remove some from an end. */
@@ -63,7 +75,8 @@ function valueCommands(
   if (write === null) return null;
   const name = write.spec.container ?? write.spec.name;
   const differs = differsBetweenServers(name, write.args) || mayFailInRedis(name, write.args);
-  if (repeatableAsSent.has(name) && !differs) return [asSent(write)];
+  if (repeatableAsSent.has(name) && !differs && !mayHaveExpiredMembers(keyspace, record))
+    return [asSent(write)];
   const onlyPops = /^b?lmovem$/.test(name) && !events.has('lpush') && !events.has('rpush');
   if (ofListEnds.test(name) || onlyPops) return listEnds(keyspace, record, key, events);
   // Only the types whose members have names can send them as commands. A list's elements, for
@@ -81,6 +94,16 @@ function valueCommands(
     key,
     ...rest,
   ]);
+}
+
+/**
+ * A replica never removes expired members by itself, and SADD would leave such a member as it is.
+ */
+function mayHaveExpiredMembers(keyspace: StreamedView, record: number): boolean {
+  if (keyspace.typeOf(record) !== SET_CODE) return false;
+  const set = keyspace.collection(SetItems);
+  keyspace.openTree(record, set);
+  return set.hasHadDeadlines;
 }
 
 /** Rebuilds the command as the client sent it, since the log stores its name as an opcode. */

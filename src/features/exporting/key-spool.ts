@@ -3,7 +3,7 @@
  * each entry starts with the key's record number and the round in which it was written. Only the
  * entry from a record's last round goes into the RDB file. An entry consists of:
  *
- *   record u32, round u8, database u8, length of the rest f64, expiry, blessing, RDB type, key, value
+ *   record u32, round u8, database u8, length of the rest f64, the key's records in RDB format
  */
 import type { FileHandle } from 'node:fs/promises';
 import { Code } from '../../move/rdb/codes.js';

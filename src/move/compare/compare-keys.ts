@@ -36,7 +36,9 @@ export async function compareKeys(given: Source, options: ImportOptions): Promis
     const scope = await scopeOf(writer, readers[0]!, options);
     const common = { cluster, scope, verdict, match: options.match ?? null };
     for (const source of readers) {
-      const comparison = new Comparison({ ...common, source, hasExpireTime: server.hasExpireTime });
+      const { hasExpireTime } = server;
+      const hasBless = await source.knowsBless();
+      const comparison = new Comparison({ ...common, source, hasExpireTime, hasBless });
       await comparison.run();
       keys += comparison.keys;
       loseDatabases(await databasesOutside(source, scope, options), 'at the source, and has keys');

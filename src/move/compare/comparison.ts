@@ -6,11 +6,12 @@ import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
 import { moveLimits } from '../limits.js';
+import { lacksKey, showsBlessing } from '../rdb/blessings.js';
 import { shownKey } from '../rdb/shown-key.js';
 import type { Scope } from '../source/changes.js';
 import { isForbidden, type SourceReader } from '../source/source-reader.js';
 import { keyIn, type Verdict } from '../verdict/verdict.js';
-import { type Ask, type Parts, readerOf } from './value-readers.js';
+import { type Ask, type Parts, readerOf, unlessUnknown } from './value-readers.js';
 
 /** The number of keys that are compared concurrently. */
 const keysAtOnce = 50;
@@ -29,6 +30,7 @@ interface Found {
   readonly type: string;
   /** The Unix time in ms at which the key expires, or a negative number if it doesn't. */
   readonly dueMs: number;
+  readonly isBlessed: boolean;
   /** The value's parts, or an error if it can't be read. */
   readonly parts: Parts | Error;
 }
@@ -40,6 +42,8 @@ export interface ComparisonOptions {
   /** The pattern of --match, or null to compare all keys. */
   readonly match: string | null;
   readonly hasExpireTime: boolean;
+  /** Set if the source knows BLESS. Otherwise, the cluster's blessings don't count. */
+  readonly hasBless?: boolean;
   readonly verdict: Verdict;
   /** The delay before keys that differ are compared again. */
   readonly pauseMs?: number;
@@ -121,6 +125,9 @@ export class Comparison {
     const ourParts = ours.parts as Parts;
     const [reason] = Object.entries(theirs.parts).find(([at, text]) => text !== ourParts[at]) ?? [];
     if (reason !== undefined) return reason;
+    if (theirs.isBlessed !== ours.isBlessed) {
+      return `is only blessed ${ours.isBlessed ? 'in the cluster' : 'at the source'}`;
+    }
     const differenceMs = Math.abs(theirs.dueMs - ours.dueMs);
     const hasSameExpiry = theirs.dueMs < 0 === ours.dueMs < 0;
     const isNear = differenceMs <= (this.options.hasExpireTime ? 0 : toleranceMs);
@@ -128,11 +135,14 @@ export class Comparison {
   }
 
   private async read(ask: Ask, key: Buffer): Promise<Found> {
-    const { hasExpireTime } = this.options;
+    const { hasExpireTime, hasBless } = this.options;
     const nowMs = hasExpireTime ? 0 : Date.now();
     const head = await Promise.all([
       ask('TYPE', key),
       ask(hasExpireTime ? 'PEXPIRETIME' : 'PTTL', key),
+      hasBless
+        ? ask('BLESS', 'GET', key).catch((error) => (lacksKey(error) ? null : unlessUnknown(error)))
+        : null,
     ]).catch((error: Error) => {
       throw error instanceof CommandError
         ? error
@@ -148,7 +158,8 @@ export class Comparison {
     const dueMs = ms < 0 ? ms : nowMs + ms;
     // An import stores Redis's Roaring bitmaps as strings.
     const imported = type === 'bitmap' ? 'string' : type;
-    return { type: imported, dueMs, parts: parts ?? new Error(`unknown type ${type}`) };
+    const isBlessed = showsBlessing(head[2]);
+    return { type: imported, dueMs, isBlessed, parts: parts ?? new Error(`unknown type ${type}`) };
   }
 }
 
@@ -171,7 +182,10 @@ function askerOf(side: Side, database: number): Ask {
     // A missing permission is an error, and must not be reported as a difference.
     if (isForbidden(reply)) {
       const { message } = reply;
-      throw new CommandError(`the keys cannot be compared: ${message}. The user also needs +@read`);
+      const rule = words[0] === 'BLESS' ? '+bless|get' : '+@read';
+      throw new CommandError(
+        `the keys cannot be compared: ${message}. The user also needs ${rule}`,
+      );
     }
     return reply instanceof Error ? Promise.reject(reply) : reply;
   };

@@ -5,6 +5,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { tooNewPhrase } from '../../client/refusal-texts.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
 import {
@@ -28,7 +29,7 @@ export type Parts = Readonly<Record<string, string>>;
 type ValueReader = (ask: Ask, key: Buffer) => Promise<Parts>;
 
 const valueDiffers = 'has a different value';
-/** The number of hash fields whose expiry times one command asks for. */
+/** The number of fields or members whose expiry times one command asks for. */
 const atOnce = 1000;
 
 const readers = new Map<string, ValueReader>([
@@ -36,7 +37,7 @@ const readers = new Map<string, ValueReader>([
   ['string', async (ask, key) => ({ [valueDiffers]: stringText(await ask('GET', key)) })],
   ['bitmap', readRoaringBitmap],
   ['list', async (ask, key) => ({ [valueDiffers]: textOf(await ask('LRANGE', key, '0', '-1')) })],
-  ['set', async (ask, key) => ({ [valueDiffers]: sorted(listOf(await ask('SMEMBERS', key))) })],
+  ['set', readSet],
   ['hash', readHash],
   ['zset', readSortedSet],
   ['stream', readStream],
@@ -70,20 +71,51 @@ async function readRoaringBitmap(ask: Ask, key: Buffer): Promise<Parts> {
 
 async function readHash(ask: Ask, key: Buffer): Promise<Parts> {
   const pairs = pairsOf(await ask('HGETALL', key));
-  const expiries: Reply[] = [];
-  for (let at = 0; at < pairs.length; at += atOnce) {
-    const fields = pairs.slice(at, at + atOnce).map(([field]) => field as Buffer);
-    const times = await ask('HPEXPIRETIME', key, 'FIELDS', String(fields.length), ...fields).catch(
-      (error: Error) => (isUnknown(error) ? [] : Promise.reject(error)),
-    );
-    for (const [nth, time] of listOf(times).entries()) {
-      if (Number(time) >= 0) expiries.push([fields[nth]!, time]);
-    }
-  }
+  const fields = pairs.map(([field]) => field);
   return {
     [valueDiffers]: sorted(pairs),
-    'has fields that expire at different times': sorted(expiries),
+    'has fields that expire at different times': await expiriesOf(
+      ask,
+      ['HPEXPIRETIME', key, 'FIELDS'],
+      fields,
+    ),
   };
+}
+
+async function readSet(ask: Ask, key: Buffer): Promise<Parts> {
+  const members = listOf(await ask('SMEMBERS', key));
+  return {
+    [valueDiffers]: sorted(members),
+    'has members that expire at different times': await expiriesOf(
+      ask,
+      ['SPEXPIRETIME', key, 'MEMBERS'],
+      members,
+    ),
+  };
+}
+
+/** Lists the fields or members that expire. A server that lacks the command has none. */
+async function expiriesOf(
+  ask: Ask,
+  command: readonly Word[],
+  all: readonly Reply[],
+): Promise<string> {
+  const expiries: Reply[] = [];
+  for (let at = 0; at < all.length; at += atOnce) {
+    const names = all.slice(at, at + atOnce) as Buffer[];
+    const times = await ask(...command, String(names.length), ...names).catch(unlessUnknown);
+    if (times === null) break;
+    for (const [nth, time] of listOf(times).entries()) {
+      if (Number(time) >= 0) expiries.push([names[nth]!, time]);
+    }
+  }
+  return sorted(expiries);
+}
+
+/** Returns null if the server lacks a command, or is a cluster that can't use it yet. */
+export function unlessUnknown(error: Error): null {
+  if (isUnknown(error) || error.message.includes(tooNewPhrase)) return null;
+  throw error;
 }
 
 async function readSortedSet(ask: Ask, key: Buffer): Promise<Parts> {

@@ -3,8 +3,8 @@
  * and keeps track of the keys that the target can't receive.
  */
 import { newerParts, releasedConsumer } from '../../statemachine/api/payloads.js';
-import { blessing } from '../blessings.js';
 import type { Command } from '../psync/keys-and-changes.js';
+import { blessing } from '../rdb/blessings.js';
 import { leftOutLine, lostBlessing, payloadOf } from '../rdb/rdb-writer.js';
 import {
   expiringFieldsKind,

@@ -6,8 +6,8 @@
 import { limits } from '../../limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
-import { blessing, lacksKey } from '../blessings.js';
 import { moveLimits } from '../limits.js';
+import { blessing, lacksKey } from '../rdb/blessings.js';
 import { shownKey } from '../rdb/shown-key.js';
 
 /** Sends a command. Commands must be executed and answered in the order they were sent. */

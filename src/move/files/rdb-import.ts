@@ -49,7 +49,7 @@ export class RdbImport implements FileImport {
 
   private async takeKey(record: RdbKey): Promise<void> {
     const { options, sender } = this;
-    const { database, dueMs, key, kind, value } = record;
+    const { database, dueMs, isBlessed, key, kind, value } = record;
     const source = { line: ++this.line, key, database };
     const target = options.databaseOf(database);
     if (target === null || !options.isWanted(key)) return;
@@ -69,7 +69,7 @@ export class RdbImport implements FileImport {
     const replace = sender.keepsKnown ? [] : ['REPLACE'];
     // Cap the expiry time. As a double, Redis's maximum rounds up to a time that RESTORE rejects.
     const due = String(Math.min(dueMs, FAR_DUE_MAX_MS));
-    await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace]);
+    await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace], { isBlessed });
   }
 
   /**

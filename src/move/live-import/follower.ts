@@ -383,6 +383,12 @@ export class Follower {
     if (this.needsCheck) await this.check(content);
     else progress.write(cluster, null);
     for (const kind of ['key', 'other'] as const) verdict.resolveAll(kind);
+    // The full copy doesn't clear the blessings of the keys that it replaces, so recopy those keys.
+    for (const database of this.hasOthers ? scope.databases : []) {
+      for await (const page of copier.blessedNames(database)) {
+        for (const name of page) this.changes!.note(database, name);
+      }
+    }
     for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
     const sender = new KeySender(this.sendCopy(offset), {
       keepsKnown: false,

@@ -3,9 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
-import type { Word } from '../../resp/words.js';
+import { tooNewPhrase } from '../../client/refusal-texts.js';
+import type { Reply } from '../../resp/reply.js';
 import { bitmapKind, openDump } from '../../statemachine/api/payloads.js';
 import { typeOfDump } from '../../statemachine/api/values.js';
+import { blessedKeysIn, blessing, lacksKey } from '../rdb/blessings.js';
 import { shownKey } from '../rdb/shown-key.js';
 import { nameOfKind, whyBitmapIsLeftOut } from '../rdb/value-shapes.js';
 import type { Changes, DatabaseChanges, Scope } from '../source/changes.js';
@@ -159,12 +161,8 @@ export class KeyCopier {
     large.forget(database, name);
     if (state === 'elsewhere') return;
     const key = Buffer.from(name, 'latin1');
-    const command: readonly Word[] =
-      state === null
-        ? ['DEL', key]
-        : ['RESTORE', key, state.due, state.payload, 'ABSTTL', 'REPLACE'];
     for (;;) {
-      const reply = await writer.write(command);
+      const reply = await (state === null ? writer.write(['DEL', key]) : this.restore(key, state));
       if (!(reply instanceof Error)) {
         large.copied(database, name, state);
         return verdict.resolve(keyIn(database, name));
@@ -177,6 +175,26 @@ export class KeyCopier {
       }
       onWarning(`the cluster refuses keys: ${reply.message}`);
       await sleep(pauseMs);
+    }
+  }
+
+  private async restore(key: Buffer, { due, payload, isBlessed }: KeyState): Promise<Reply> {
+    const { writer } = this.options;
+    const restoring = writer.write(['RESTORE', key, due, payload, 'ABSTTL', 'REPLACE']);
+    if (isBlessed === undefined) return restoring;
+    // RESTORE keeps the blessing of the key that it replaces, so that may have to be cleared.
+    const [reply, blessed] = await Promise.all([restoring, writer.write(blessing(key, isBlessed))]);
+    if (reply instanceof Error || !(blessed instanceof Error) || lacksKey(blessed)) return reply;
+    // A cluster that can't use BLESS yet has no blessing to clear.
+    return !isBlessed && blessed.message.includes(tooNewPhrase) ? reply : blessed;
+  }
+
+  /** Yields the names of the cluster's blessed keys. */
+  async *blessedNames(database: number): AsyncGenerator<string[], void, void> {
+    await this.select(database);
+    for (const shard of this.options.writer.shards) {
+      if (!blessedKeysIn(await shard.ask(['INFO', 'stats']))) continue;
+      yield* scan(([, cursor]) => shard.ask(['BLESS', 'SCAN', cursor!, 'NO-EVICT']), null);
     }
   }
 

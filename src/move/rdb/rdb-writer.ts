@@ -94,9 +94,10 @@ export class RdbFile {
 /** Explains why a target cannot read this payload of DUMP. */
 export function leftOutLine(database: number, key: Uint8Array, payload: Uint8Array): string {
   const { module, name } = typeOfDump(payload) ?? {};
+  const members = name === 'set' ? 'members' : 'fields';
   const why =
     module === undefined
-      ? `has expiring ${name === 'set' ? 'members' : 'fields'}, which that server version doesn't support`
+      ? `has expiring ${members}, which that server version doesn't support`
       : `needs the module ${module}: if the server has it, add +${moduleWords[module]} to --for`;
   return withDatabase(`'${shownKey(key)}' ${why}`, database);
 }

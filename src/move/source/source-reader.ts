@@ -7,7 +7,7 @@ import { CommandError } from '../../admin/command-error.js';
 import { ErrorReply } from '../../net/resp-client.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
-import { blessedKeysIn, lacksKey, showsBlessing } from '../blessings.js';
+import { blessedKeysIn, lacksKey, showsBlessing } from '../rdb/blessings.js';
 import { aboutSource, type Source } from './source.js';
 import type { Offsets } from './steps.js';
 
@@ -266,8 +266,8 @@ export function fieldsOf(reply: Reply): ReadonlyMap<string, Reply> {
 }
 
 /**
- * Takes the replies of DUMP, of PTTL as of `nowMs` (or of PEXPIRETIME if that is null), and of BLESS
- * GET if the source knows it.
+ * Takes the replies of DUMP, of PTTL as of `nowMs` (or of PEXPIRETIME if that is null), and of
+ * BLESS GET if the source knows it.
  */
 function stateIn(replies: readonly Reply[], nowMs: number | null, offsets: Offsets): FoundState {
   const [payload, time, flags] = replies;
@@ -294,7 +294,8 @@ const neededRights =
 export function withRights(message: string): string {
   if (!/^NOPERM/.test(message)) return message;
   // Older servers would reject a rule about BLESS.
-  return `${message}; the user needs ${message.includes("'bless|get'") ? '+bless|get' : neededRights}`;
+  const rules = message.includes("'bless|get'") ? '+bless|get' : neededRights;
+  return `${message}; the user needs ${rules}`;
 }
 
 function refusal({ message }: Error): CommandError {

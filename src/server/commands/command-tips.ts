@@ -10,12 +10,13 @@ const commandsByTips: Readonly<Record<string, string>> = {
     'client|info client|list cluster|getkeysinslot cluster|info cluster|links cluster|myshardid ' +
     'cluster|nodes cluster|replicas cluster|shards cluster|slaves cluster|slots dump lastsave ' +
     'object|encoding object|freq object|idletime object|refcount pttl time ttl hrandfield hscan ' +
-    'hpttl httl spop srandmember sscan zrandmember zscan xadd ' +
+    'hpttl httl spop spttl srandmember sscan sttl zrandmember zscan xadd ' +
     'xautoclaim xclaim xinfo|consumers xpending xtrim',
   nondeterministic_output_order:
     'command command|docs command|info command|list function|list module|list ' +
     'hgetall hkeys hvals smembers sinter sunion sdiff',
   'nondeterministic_output request_policy:special': 'scan',
+  'nondeterministic_output request_policy:special response_policy:special': 'bless|scan',
   'nondeterministic_output request_policy:all_nodes response_policy:special':
     'latency|doctor latency|graph latency|histogram latency|history latency|latest',
   'nondeterministic_output request_policy:all_shards response_policy:special':

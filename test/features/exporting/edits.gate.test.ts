@@ -281,6 +281,39 @@ it('knows which keys a server lacks, until it can read them again', {
   await expectSame(node, copy);
 });
 
+it("sends blessings and members' TTLs to Redis 8.12, and reports them for others", async () => {
+  const [node, newer, older] = [await startNode(), await startNode(), await startNode()];
+  const followers = [new Follower(newer, 'redis8.12'), new Follower(older, 'redis8.8')];
+  const { verdict } = followers[1]!.commands;
+  const change = async (...commands: Command[]) => {
+    await (await node.pipe()).ask(commands);
+    for (const follower of followers) await follower.catchUp(node);
+    return [
+      await newer.command('BLESS', 'SCAN', 0, 'NO-EVICT'),
+      await newer.command('SPEXPIRETIME', 'set', 'MEMBERS', 1, 'a'),
+    ];
+  };
+  await change();
+  await change(['SADD', 'set', 'a', 'x'.repeat(20_000)], ['SET', 'k', 'v']);
+  const blessed = await change(
+    ['BLESS', 'SET', 'k', 'NO-EVICT'],
+    ['SPEXPIREAT', 'set', String(4e12), 'MEMBERS', '1', 'a'],
+  );
+  expect(blessed).toEqual([['0', ['k']], [4e12]]);
+  expect(verdict.report().join()).toMatch(/'set' has expiring members/);
+  expect(verdict.report().join()).toMatch(/'k' is missing the protection that BLESS gave it/);
+  const cleared = await change(
+    ['BLESS', 'CLEAR', 'k', 'NO-EVICT'],
+    ['SREM', 'set', 'a'],
+    ['SADD', 'set', 'a'],
+  );
+  expect(cleared).toEqual([['0', []], [-1]]);
+  expect(followers[0]!.whole.filter((key) => key === 'set')).toHaveLength(1);
+  followers[1]!.commands.checkLeftOut();
+  await change();
+  expect(verdict.isEmpty).toBe(true);
+});
+
 it('refuses positions that it cannot continue, and users that may not read all', async () => {
   const node = await startNode();
   const [position] = (await node.command('TGCACHE', 'EDITS', '$')) as [string];

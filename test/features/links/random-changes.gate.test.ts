@@ -65,6 +65,8 @@ const changes: Readonly<Record<string, readonly (() => (string | number)[])[]>> 
     () => ['SADD', ...members(300)],
     () => ['SREM', ...members(20)],
     () => ['SPOP', 1 + below(3)],
+    () => ['SADDEX', 'PX', 10_000_000 + below(1000), 'MEMBERS', 2, member(), member()],
+    () => ['SPEXPIRE', 10_000_000 + below(1000), 'MEMBERS', 1, member()],
   ],
   z: [
     () => ['ZADD', ...members(300).flatMap((each) => [below(1000) / 8, each])],
@@ -122,6 +124,8 @@ function command(types: string): [string, ...(string | number)[]] {
       return ['RENAMENX', key, other];
     case 4:
       return ['COPY', key, other, 'REPLACE'];
+    case 5:
+      return ['BLESS', draw.of(['SET', 'CLEAR']), key, 'NO-EVICT'];
     default: {
       const [name, ...words] = changes[type]![below(changes[type]!.length)]!();
       return [String(name), key, ...words];
@@ -172,6 +176,34 @@ it.each(
     // The digest does not contain the expiry, which may arrive later.
     await eventually(() => due(here), await due(there));
   }
+});
+
+it("bring blessings and members' TTLs, and take them away, without the whole set", async () => {
+  const all = Array.from({ length: 20_000 }, (_, at) => `m${at}`);
+  await there.sadd('k:set', ...all);
+  const facts = async (client: Redis) => [
+    await client.call('SPEXPIRETIME', 'k:set', 'MEMBERS', 2, 'm1', 'm2'),
+    await client
+      .call('BLESS', 'SCAN', 0, 'NO-EVICT')
+      .then(String)
+      .then((keys) => keys.includes('k:set')),
+  ];
+  await eventually(() => facts(here), [[-1, -1], false]);
+  const sentBytes = async () => Number(/total_net_output_bytes:(\d+)/.exec(await there.info())![1]);
+  const before = await sentBytes();
+  await there.call('SPEXPIREAT', 'k:set', 4e12, 'MEMBERS', 2, 'm1', 'm2');
+  await there.call('BLESS', 'SET', 'k:set', 'NO-EVICT');
+  await eventually(() => facts(here), [[4e12, 4e12], true]);
+  await there
+    .multi()
+    .call('SPERSIST', 'k:set', 'MEMBERS', 1, 'm1')
+    .srem('k:set', 'm2')
+    .sadd('k:set', 'm2')
+    .exec();
+  await there.call('BLESS', 'CLEAR', 'k:set', 'NO-EVICT');
+  await eventually(() => facts(here), [[-1, -1], false]);
+  expect((await sentBytes()) - before).toBeLessThan(50_000);
+  await there.del('k:set');
 });
 
 it('bring only the changed values of a document', async () => {

@@ -4,6 +4,7 @@
  */
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
 import { deadlineIn } from '../../keyspace/trees/hash-items.js';
+import type { Moment } from '../../keyspace/trees/member-deadlines.js';
 import { SetItems } from '../../keyspace/trees/set-items.js';
 import {
   MemberItem,
@@ -22,9 +23,8 @@ export interface Operand {
   readonly weight: number;
   /** Includes expired members that haven't been removed yet, because skipping them is work too. */
   readonly count: number;
+  /** If true, a member's score is its deadline (deadline.ts), or 0 if it has none. */
   readonly hasDeadlines: boolean;
-  /** Set if each member's score is its deadline (deadline.ts), or 0 if it has none. */
-  readonly isScoredByDeadline?: true;
   readonly charge: number;
   /** True if its tree begins with the members in the order of their hashes. */
   readonly isSorted: boolean;
@@ -64,32 +64,28 @@ export function operandAt(
 
 export const haveDeadlines = (sets: Operands) => sets.some((set) => set?.hasDeadlines);
 
-/** Makes a merge treat the members' deadlines as their scores, so that it can combine them. */
+/** Gives the score 0 to the sets without deadlines, so that all scores are deadlines. */
 export function scoredByDeadline(sets: Operands): Operands {
-  return sets.map(
-    (set) =>
-      set && (set.hasDeadlines ? { ...set, isScoredByDeadline: true } : { ...set, weight: 0 }),
-  );
+  return sets.map((set) => (set === null || set.hasDeadlines ? set : { ...set, weight: 0 }));
 }
 
 /** Decodes the items of a set that has deadlines, as of the moment at which it was opened. */
 export class TimedMember extends HashStrings {
-  score = 1;
-  private readonly deadlineOf: ((bytes: Uint8Array, start: number) => number) | null;
+  deadline = 0;
+  private readonly markAt: number;
+  private readonly now: Moment;
 
-  constructor(set: SetItems, { isScoredByDeadline }: Operand) {
+  constructor(set: SetItems) {
     super(set, 'fields');
-    const { skipped, now } = set;
-    this.deadlineOf = isScoredByDeadline
-      ? (bytes, start) => deadlineIn(bytes, start + skipped, now)
-      : null;
+    this.markAt = set.skipped;
+    this.now = set.now;
   }
 
-  /** Sets `start`, `end` and `score` from an item. Returns false if its member has expired. */
+  /** Sets `start`, `end` and `deadline` from an item. Returns false if its member has expired. */
   read(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.isExpired?.(bytes, start)) return false;
     this.locate(0, bytes, start, end);
-    this.score = this.deadlineOf?.(bytes, start) ?? 1;
+    this.deadline = deadlineIn(bytes, start + this.markAt, this.now);
     return true;
   }
 }
@@ -104,8 +100,7 @@ export function forEachMember(
   const { tree } = set;
   const { nodes } = tree;
   const item = new MemberItem();
-  const timed =
-    operand.hasDeadlines && set instanceof SetItems ? new TimedMember(set, operand) : null;
+  const timed = operand.hasDeadlines && set instanceof SetItems ? new TimedMember(set) : null;
   tree.seekAt(0);
   tree.exists();
   for (let left = operand.count; left > 0; left--, tree.next()) {
@@ -114,7 +109,7 @@ export function forEachMember(
       const { bytes, start, end } = nodes;
       if (
         timed.read(bytes, start, end) &&
-        use(bytes, timed.start, timed.end, timed.score) === false
+        use(bytes, timed.start, timed.end, timed.deadline) === false
       )
         return;
     } else if (set instanceof SetItems) {

@@ -125,7 +125,7 @@ export class SetMerge {
     this.own?.work(sets.length * cursorSteps);
     for (const set of sets) {
       const cursor = set.hasDeadlines
-        ? new TimedCursor(this.keyspace, set, isCounted, isHeld, () => this.countRead())
+        ? new TimedCursor(this.keyspace, set, isHeld, () => this.countRead())
         : new TreeCursor(this.keyspace, set, isCounted, isHeld);
       cursor.rank = this.cursors.push(cursor);
     }

@@ -15,12 +15,11 @@ import {
   Member,
   MemberKey,
   type SortedItems,
-  weighted,
 } from './member-cursors.js';
 import { type Operand, openOperand, TimedMember } from './operands.js';
 
-class ScoredKey extends MemberKey {
-  score = 0;
+class TimedKey extends MemberKey {
+  deadline = 0;
 }
 
 const descending = (one: Member, other: Member) => compareMembers(other, one);
@@ -30,21 +29,20 @@ export class TimedCursor extends Cursor {
   private readonly timed: TimedMember;
   private readonly found = new Member();
   /** The members with the current hash that are left, with the current one last. */
-  private readonly run: ScoredKey[] = [];
+  private readonly run: TimedKey[] = [];
   /** The first member of each run is copied into this object, to save an allocation. */
-  private readonly first = new ScoredKey();
+  private readonly first = new TimedKey();
 
   /** `onRead` is told about each member that is read beyond one per step, so it can be charged. */
   constructor(
     keyspace: StreamedView,
-    private readonly operand: Operand,
-    private readonly isCounted: boolean,
+    operand: Operand,
     isHeld: boolean,
     private readonly onRead: () => void,
   ) {
     super();
     const set = openOperand(keyspace, operand) as SetItems;
-    this.timed = new TimedMember(set, operand);
+    this.timed = new TimedMember(set);
     this.items = itemsOf(keyspace, set.tree, isHeld);
   }
 
@@ -60,7 +58,7 @@ export class TimedCursor extends Cursor {
     this.bytes = member.bytes;
     this.start = member.start;
     this.end = member.end;
-    this.score = weighted(member.score, this.operand.weight, this.isCounted);
+    this.score = member.deadline;
   }
 
   private readRun(): void {
@@ -77,9 +75,9 @@ export class TimedCursor extends Cursor {
       found.bytes = items.bytes;
       found.start = timed.start;
       found.end = timed.end;
-      const member = run.length === 0 ? this.first : new ScoredKey();
+      const member = run.length === 0 ? this.first : new TimedKey();
       member.copy(found);
-      member.score = timed.score;
+      member.deadline = timed.deadline;
       run.push(member);
     }
     if (run.length > 1) run.sort(descending);

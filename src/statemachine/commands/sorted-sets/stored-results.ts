@@ -6,6 +6,7 @@ import type { ReplySink } from '../../../resp/reply-sink.js';
 import { comparedBytesPerStep } from '../../bytes/budget.js';
 import { collectAll } from '../../bytes/capacity-error.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { hasDeadlinesIn } from '../../keyspace/trees/collection.js';
 import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import type {
   ApplyContext,
@@ -70,6 +71,12 @@ function openSources(
     const record = context.find(args, first + nth);
     const isSet = record === ABSENT || [setCode, sortedSetCode].includes(keyspace.typeOf(record));
     if (!isSet) return fail(reply, wrongType);
+    if (
+      record !== ABSENT &&
+      hasDeadlinesIn(keyspace.valueBuffer(record), keyspace.valueStart(record))
+    ) {
+      return fail(reply, 'ERR operation not supported on a set with member expirations');
+    }
     records.push(record);
   }
   const level = levelOfRead(context);

@@ -87,7 +87,7 @@ function contentOf(machine: CommandMachine): Record<string, string> {
     const replies = ['PEXPIRETIME', 'DUMP'].map((read) => machine.runIn(database, read, key));
     const digest = hash('md5', replies.join());
     found[`${database} ${key}`] =
-      `${keyspace.charge(record)} ${keyspace.protection(record)} ${digest}`;
+      `${keyspace.charge(record)} ${keyspace.protection(record)} ${keyspace.isBlessed(record)} ${digest}`;
   }
   return found;
 }
@@ -115,6 +115,7 @@ function otherChange(pick: (bound: number) => number, members: number): Words {
     ['HPEXPIRE', 'hash', ms, 'FIELDS', '1', `f${at}`],
     ['HPEXPIREAT', 'long', String(1_700_000_001_000 + pick(9000)), 'FIELDS', '1', at],
     ['HSETEX', 'fields', 'PX', ms, 'FIELDS', '1', at, at],
+    ['SADDEX', pick(2) === 0 ? 'set' : 'members', 'PX', ms, 'MEMBERS', '1', at],
     ['XNACK', 'stream', 'workers', 'FAIL', 'IDS', '1', `1-${pick(20)}`],
     ['XDEL', 'stream', `1-${at}`],
     ['SET', `key${pick(30)}`, at, 'PX', ms],
@@ -140,6 +141,8 @@ function largeChange(pick: (bound: number) => number, members: number): Words[] 
     [['SET', 'text', 'x'.repeat(pick(9000))]],
     [['PEXPIRE', 'other', '30']],
     [['DEL', 'other']],
+    [['BLESS', 'SET', key, 'NO-EVICT']],
+    [['BLESS', 'CLEAR', key, 'NO-EVICT']],
     [['EVAL', undone, '0']],
   ];
   return all[pick(all.length)]!;

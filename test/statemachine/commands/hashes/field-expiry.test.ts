@@ -421,12 +421,12 @@ describe('payloads of Valkey', () => {
     expect(machine.say(`RESTORE damaged 0 ${damaged}`)).toBe('ERR Bad data format');
   });
 
-  it('RESTORE says that sets whose members expire are not supported', () => {
+  it('RESTORE says that the other types of Valkey are not supported', () => {
     const machine = new Machine();
     // In a payload of Redis, this would be a hash.
     const hash = [dumpedTime(startMs), ...[1, 0, 1, 97, 1, 98].map((byte) => Uint8Array.of(byte))];
     expect(machine.run('RESTORE', 's', '0', ofValkey(17, 24, hash))).toBe('+OK\r\n');
-    expect(machine.say(`RESTORE t 0 ${ofValkey(82, 24, hash)}`)).toContain('sets whose members');
+    expect(machine.say(`RESTORE t 0 ${ofValkey(82, 24, hash)}`)).toContain('not supported');
     expect(machine.say('EXISTS s t')).toBe('1');
   });
 

@@ -56,6 +56,8 @@ it('a write is one use of each key that it names, whatever the type and the outc
   const draw = new Draw(1);
   const samples = {
     ...writeSamples,
+    'bless|set': () => ['k', 'NO-EVICT'],
+    'bless|clear': () => ['k', 'NO-EVICT'],
     'xgroup|create': () => ['k', 'h', '0'],
     'xgroup|setid': () => ['k', 'g', '0'],
     'xgroup|destroy': () => ['k', 'other'],
@@ -92,6 +94,7 @@ const readForms = [
   'k $',
   'k $ 1',
   'k FIELDS 1 a',
+  'k MEMBERS 1 a',
   'k 1 1 1 km',
   'k a 1 km',
   'k FROMMEMBER a BYRADIUS 1 km',
@@ -127,7 +130,7 @@ it('a read is a use, unless it only inspects the key as in Redis', () => {
   }
   expect(reads.map(fullName).filter((name) => !answered.has(name))).toEqual(['object|idletime']);
   expect([...uncounted].sort().join(' ')).toBe(
-    'debug exists expiretime memory|usage object|encoding object|freq object|refcount ' +
+    'bless|get debug exists expiretime memory|usage object|encoding object|freq object|refcount ' +
       'pexpiretime pttl ttl type',
   );
 });
