@@ -36,6 +36,23 @@ it.each([
   await cluster.equalDigest();
 });
 
+it('the moves of several elements work in a full cache', async () => {
+  const cluster = await startCluster({ set: { maxmemory: '100kb' } });
+  const node = cluster.node('n2');
+  await node.command('ZADD', 'due', 1, 'a', 2, 'b', 3, 'c');
+  await fill(cluster.leader, 2000);
+  for (const [line, moved] of [
+    ['LMOVEM wait active RIGHT RIGHT COUNT 2 OBO', '0,1'],
+    ['BLMOVEM wait other RIGHT RIGHT 0 EXACTLY 2 OBO', '2,3'],
+    ['ZMOVE due x MIN', 'a,1'],
+    ['BZMOVE due y MIN 0', 'b,2'],
+    ['ZMOVEMEMBER due z MEMBERS 1 c', 'c,3'],
+  ] as const) {
+    expect(String(await node.command(...line.split(' ')))).toBe(moved);
+  }
+  await expect(node.command('LPUSH', 'wait', 'x'.repeat(3000))).rejects.toThrow(/^OOM /);
+});
+
 it.each(['auto', '0'])(
   'with maxmemory %s, the small reserve makes space for a worker that adds data first',
   async (maxmemory) => {

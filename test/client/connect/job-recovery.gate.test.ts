@@ -101,6 +101,16 @@ it.each([
   expect([await send('LRANGE q 0 -1'), warnings]).toEqual([jobs, []]);
 });
 
+it.each([
+  ['BLMOVEM q active LEFT LEFT 2 COUNT 5 BULK', 'RPUSH q a b', 'LLEN active'],
+  ['BZMOVE q active MIN 2 COUNT 5', 'ZADD q 1 a 2 b', 'ZCARD active'],
+])('the jobs of %s stay in its destination too', async (pop, push, count) => {
+  const { cluster, send, abandon, warnings } = await start();
+  await abandon(pop, push);
+  cluster.heal();
+  expect([await send(pop), await send(count), warnings]).toEqual([null, 2, []]);
+});
+
 it('a moved job is not put back if someone else has taken it', async () => {
   const { cluster, run, send, abandon } = await start();
   await abandon('BLMOVE q active LEFT LEFT 2', 'RPUSH q a');

@@ -4,6 +4,7 @@ import { Comparison } from '../../../src/move/compare/comparison.js';
 import { Verdict } from '../../../src/move/verdict/verdict.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import type { Word } from '../../../src/resp/words.js';
+import { bitmaps, dumpOfKey } from '../../statemachine/payloads/redis-8.12-values.js';
 
 /** A side with the key `a`. `read` answers the commands for its value. */
 function side(type: string, read: (words: readonly string[]) => Reply) {
@@ -38,6 +39,14 @@ it('never takes values for equal that it cannot read', async () => {
   ]);
   const failing = side('list', () => new Error('ERR no'));
   expect(await differences(failing, failing)).toEqual(["'a' cannot be compared: ERR no"]);
+});
+
+it('compares a Roaring bitmap with its string', async () => {
+  const bitmap = (key: string) => side('bitmap', () => dumpOfKey(key));
+  const string = side('string', () => bitmaps.sparse!);
+  expect(await differences(bitmap('sparse'), string)).toEqual([]);
+  expect(await differences(bitmap('dense'), string)).toEqual(["'a' has a different value"]);
+  expect(await differences(bitmap('huge'), string)).toEqual([expect.stringContaining('too long')]);
 });
 
 it('compares documents by their values, and long integers by all digits', async () => {

@@ -30,3 +30,9 @@ it.each([
   const args = commandOf(...line.split(' '));
   expect(keys.changedBy(args, args.text(0).toLowerCase())).toEqual(expected);
 });
+
+it('knows the bitmap commands that Redis sends to replicas but hides from COMMAND', () => {
+  const keys = new CommandKeys([]);
+  expect(keys.changedBy(commandOf('BITCONVERT', 'a'), 'bitconvert')).toEqual(['a']);
+  expect(keys.changedBy(commandOf('BITROAROP', 'OR', 'to', 'a'), 'bitroarop')).toEqual(['to']);
+});

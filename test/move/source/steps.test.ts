@@ -18,6 +18,19 @@ it.each([
 });
 
 it.each([
+  ['lmovem k to RIGHT LEFT EXACTLY 3 OBO', 'rpop,k,3'],
+  ['lmovem k to LEFT LEFT', 'lpop,k,1'],
+  ['zmove k to MAX COUNT 2', 'zpopmax,k,2'],
+  ['zmove k to MIN', 'zpopmin,k,1'],
+  ['zmove k to BYSCORE 1 2 COUNT 1', 'null'],
+  ['lmovem k k LEFT RIGHT', 'null'],
+  ['lmovem from k LEFT RIGHT', 'null'],
+])('%s is replayed on k as %s', (line, expected) => {
+  const words = line.split(' ');
+  expect(commandsFor(words[0]!, argsOf(...words), 'k').map(String)).toEqual([expected]);
+});
+
+it.each([
   [true, 'json.set k $.a["b-c"][3].d 1 NX'],
   [true, 'json.arrpop k a.b 0'],
   [true, 'json.del k'],
