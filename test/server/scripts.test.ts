@@ -129,7 +129,7 @@ describe('scripts', () => {
   it('hear of every command that there is here, if only that they may not send it', async () => {
     const names = (await redis.command('LIST')) as string[];
     // These are known by their subcommands only.
-    const groups = ['object', 'xgroup', 'xinfo'];
+    const groups = ['bless', 'himport', 'object', 'xgroup', 'xinfo'];
     const whole = names.filter((name) => !name.includes('|') && !groups.includes(name));
     const answers = await redis.eval(
       `local all = {}

@@ -113,10 +113,24 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ],
   ['pfcount', "Doesn't cache its result in the value, so any node can serve it."],
   [
-    'blpop brpop blmove blmpop brpoplpush bzpopmin bzpopmax bzmpop',
+    'blpop brpop blmove blmovem blmpop brpoplpush bzpopmin bzpopmax bzmpop bzmove',
     'Can [block](../develop/queues.md) on any node.',
   ],
   ['xread xreadgroup', '[`BLOCK`](../develop/queues.md) works on any node.'],
+  [
+    'xread xreadgroup',
+    'With `MAXCOUNT` or `MAXSIZE`, returns at most 100,000 entries. Sizes are counted as in RESP2.',
+  ],
+  ['sunioncard', 'The count is exact even with `APPROX`.'],
+  [
+    'himport|set',
+    'Stores an ordinary hash, so it saves no memory. Not available in scripts or over HTTP.',
+  ],
+  ['himport|prepare', 'Send it again after a reconnect, and to each shard.'],
+  [
+    'exec',
+    "Supports Valkey 9.2's `IFEQ`, `IFNE`, `NX` and `XX`, which need fewer round trips than `WATCH`.",
+  ],
   ['xadd', "`*` uses the cluster's clock. IDs are never reused, even after a failover."],
   ['xadd xtrim', 'With `~` it removes whole blocks of up to 25 entries.'],
   [
@@ -232,5 +246,8 @@ export const alternatives: readonly (readonly [names: string, instead: string])[
     'psync migrate restore-asking',
     '[Links](../scale/regions.md), or [export and import](../operate/migration.md)',
   ],
+  ['backup', '[`tgcache-node backup`](command-line.md#backup), because Raft replaces the AOF'],
+  ['bitconvert bitroarop', '`BITOP`. Bitmaps are always strings, and never Roaring bitmaps.'],
+  ['bitrangeintarray', '`BITPOS` or `GETRANGE`'],
   ['cf. cms. topk. tdigest.', 'Bloom filters, HyperLogLogs, sorted sets'],
 ];

@@ -115,7 +115,7 @@ export function commandsPage(commands: CommandTable): string {
     `## ${ownTitle}`,
     ownTable(inGroup('tgcache')),
     '## Refused',
-    'These Redis 8.8 and Valkey 9.1 commands return an error. ACL rules can still refer to them.',
+    'These Redis 8.12 and Valkey 9.1 commands return an error. ACL rules can still refer to them.',
     refusedTable(commands),
   ]);
 }

@@ -8,6 +8,8 @@ import { bitmaps, hashes, rdbFile } from '../../statemachine/payloads/redis-8.12
 import { expectSameInPieces, read } from './damage.js';
 import { rdb, string, text } from './made-files.js';
 
+const latin1 = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
+
 function* keysIn(file: Uint8Array) {
   const reader = new RdbReader({ wants: () => true });
   for (const record of reader.read(file)) if (record.type === 'key') yield record;
@@ -18,10 +20,10 @@ it('imports every value that fits, and explains the one that does not', async ()
   const node = await startNode();
   const leftOut: string[] = [];
   for (const record of keysIn(rdbFile)) {
-    const key = Buffer.from(record.key);
+    const key = latin1(record.key);
     const why = whyLeftOut(record);
     if (why !== null) leftOut.push(`${key} ${why}`);
-    else await node.command('RESTORE', key, 0, Buffer.from(dumpOf(record.kind, [record.value!])));
+    else await node.command('RESTORE', key, 0, latin1(dumpOf(record.kind, [record.value!])));
   }
   expect(leftOut).toEqual([
     'huge is a bitmap of 625000001 bytes, but a string has at most 536870912',

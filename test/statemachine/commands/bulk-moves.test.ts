@@ -1,17 +1,24 @@
 /** What the recorded replies can't show about LMOVEM, ZMOVE and the other newer commands. */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
+import { encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
 import { neededLevel } from '../../../src/statemachine/specs/command-spec.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 
-const start = (settings: Record<string, number | string> = {}) =>
-  new CommandMachine(
-    Object.entries({ level: newestLevel(), ...settings }).map(([name, value]) => [
-      name,
-      `${value}`,
-    ]),
+function start(settings: Record<string, number | string> = {}): CommandMachine {
+  const all = Object.entries({ level: newestLevel(), ...settings });
+  const machine = new CommandMachine();
+  machine.replay(
+    encodeSettings(
+      machine.nowMs,
+      0,
+      all.map(([name, value]) => [name, `${value}`]),
+    ),
   );
+  return machine;
+}
+
 const ask = (machine: CommandMachine, line: string) => machine.run(...line.split(' '));
 const names = (count: number, bytes = 0) =>
   Array.from({ length: count }, (_, nth) => `${nth}`.padEnd(bytes, '.'));
@@ -82,7 +89,7 @@ it.each(everything)('%s changes nothing if it exceeds a limit', (line) => {
   ] as const) {
     const machine = start({ [setting]: limit });
     fill(machine, 3000, 100);
-    expect(ask(machine, line)).toMatch(error);
+    expect(ask(machine, line).slice(0, 100)).toMatch(error);
     const sizes = ['LLEN list', 'ZCARD sorted', 'EXISTS to'].map((each) => ask(machine, each));
     expect(sizes).toEqual([':3000\r\n', ':3000\r\n', ':0\r\n']);
   }
