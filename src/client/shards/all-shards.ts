@@ -37,7 +37,8 @@ export function forAllShards(
   const name = String(command[0]).toLowerCase();
   const cursorAt = name === 'bless' ? 2 : 1;
   const isScan = /^scan$/i.test(String(command[cursorAt - 1]));
-  if (isScan && /^\d+$/.test(String(command[cursorAt]))) return (shards) => scan(command, cursorAt, shards);
+  if (isScan && /^\d+$/.test(String(command[cursorAt])))
+    return (shards) => scan(command, cursorAt, shards);
   const hasVerb = name === 'script' || name === 'function' || name === 'tgcache';
   const combine = combiners.get(hasVerb ? `${name} ${String(command[1]).toLowerCase()}` : name);
   if (combine === undefined) return null;
@@ -50,7 +51,9 @@ const cursorBase = 10_000n;
 async function scan(command: Command, cursorAt: number, shards: readonly SendToShard[]) {
   const cursor = BigInt(String(command[cursorAt]));
   const nth = Math.min(Number(cursor % cursorBase), shards.length - 1);
-  const reply = await shards[nth]!(command.map((word, at) => (at === cursorAt ? String(cursor / cursorBase) : word)));
+  const reply = await shards[nth]!(
+    command.map((word, at) => (at === cursorAt ? String(cursor / cursorBase) : word)),
+  );
   const [shardCursor, keys] = reply as readonly unknown[];
   const nextShard = String(shardCursor) === '0' ? (nth + 1) % shards.length : nth;
   const next = String(BigInt(String(shardCursor)) * cursorBase + BigInt(nextShard));
