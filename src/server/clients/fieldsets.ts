@@ -1,21 +1,22 @@
 /** A connection's fieldsets: the named lists of hash fields that HIMPORT PREPARE declares. */
 import { Args } from '../../resp/args.js';
 import { fieldsetAt } from '../../statemachine/api/commands.js';
+import { serverLimits } from '../limits.js';
 
 /** The approximate memory of a fieldset in addition to its name and fields. */
 const overheadBytes = 200;
 const unknown = new Uint8Array(0);
 
 export class Fieldsets {
-  /** Their approximate memory, which counts towards client-query-buffer-limit. */
+  /** Their approximate memory. */
   bytes = 0;
   /** The results of encodeFieldset() by name. Most connections never have any. */
   private encoded: Map<string, Uint8Array> | null = null;
 
-  /** Adds or replaces a fieldset. Returns false if all would then take more than `bytesMax`. */
-  set(name: string, encoded: Uint8Array, bytesMax: number): boolean {
+  /** Adds or replaces a fieldset. Returns false if they would then take too much memory. */
+  set(name: string, encoded: Uint8Array): boolean {
     const bytes = this.bytes - this.bytesOf(name) + overheadBytes + name.length + encoded.length;
-    if (bytes > bytesMax) return false;
+    if (bytes > serverLimits.fieldsetBytesMax) return false;
     this.bytes = bytes;
     this.encoded ??= new Map();
     this.encoded.set(name, encoded);

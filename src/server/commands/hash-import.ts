@@ -1,6 +1,6 @@
 /** HIMPORT. Its subcommands manage the connection's fieldsets, except for SET, which is a write. */
 import { encodeFieldset, hashImportSpec } from '../../statemachine/api/commands.js';
-import type { LiveSettings } from '../live-settings.js';
+import { serverLimits } from '../limits.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 
 // Earlier writes already have their fields, so these subcommands don't have to wait for them.
@@ -12,42 +12,45 @@ const described = {
   anytime: true,
 } as const;
 
-export function hashImportCommand({ live }: { readonly live: LiveSettings }): LocalSpec {
-  const prepare: LocalSpec['run'] = ({ session }, args, reply) => {
-    const fields = Array.from({ length: args.count - 3 }, (_, nth) => args.view(3 + nth));
-    const encoded = encodeFieldset(fields);
-    if (encoded === null) reply.error('ERR duplicate field name in fieldset');
-    else if (session.fieldsets.set(args.text(2), encoded, live.queryBytesMax)) reply.ok();
-    else reply.error('ERR the fieldsets exceed client-query-buffer-limit: discard some');
-  };
-  return container(
-    'himport',
-    { ...described, summary: 'Stores many hashes that have the same fields.' },
-    [
-      local(
-        'prepare',
-        -4,
-        {
-          ...described,
-          complexity: 'O(N*log(N))',
-          summary: 'Names a list of fields (a fieldset) for this connection.',
-          syntax: 'fieldset-name field [field ...]',
-        },
-        prepare,
-      ),
-      hashImportSpec,
-      local(
-        'discard',
-        3,
-        { ...described, summary: 'Forgets a fieldset.', syntax: 'fieldset-name' },
-        ({ session }, args, reply) => reply.integer(Number(session.fieldsets.delete(args.text(2)))),
-      ),
-      local(
-        'discardall',
-        2,
-        { ...described, summary: 'Forgets all fieldsets.' },
-        ({ session }, _args, reply) => reply.integer(session.fieldsets.clear()),
-      ),
-    ],
-  );
-}
+const tooLarge = `ERR a connection's fieldsets take at most ${serverLimits.fieldsetBytesMax} bytes`;
+
+const prepare: LocalSpec['run'] = ({ session }, args, reply) => {
+  // Don't sort fields that can't be kept anyway.
+  if (args.byteLength > 2 * serverLimits.fieldsetBytesMax) return reply.error(tooLarge);
+  const fields = Array.from({ length: args.count - 3 }, (_, nth) => args.view(3 + nth));
+  const encoded = encodeFieldset(fields);
+  if (encoded === null) reply.error('ERR duplicate field name in fieldset');
+  else if (session.fieldsets.set(args.text(2), encoded)) reply.ok();
+  else reply.error(tooLarge);
+};
+
+export const hashImportCommand = container(
+  'himport',
+  { ...described, summary: 'Stores many hashes that have the same fields.' },
+  [
+    local(
+      'prepare',
+      -4,
+      {
+        ...described,
+        complexity: 'O(N*log(N))',
+        summary: 'Names a list of fields (a fieldset) for this connection.',
+        syntax: 'fieldset-name field [field ...]',
+      },
+      prepare,
+    ),
+    hashImportSpec,
+    local(
+      'discard',
+      3,
+      { ...described, summary: 'Forgets a fieldset.', syntax: 'fieldset-name' },
+      ({ session }, args, reply) => reply.integer(Number(session.fieldsets.delete(args.text(2)))),
+    ),
+    local(
+      'discardall',
+      2,
+      { ...described, summary: 'Forgets all fieldsets.' },
+      ({ session }, _args, reply) => reply.integer(session.fieldsets.clear()),
+    ),
+  ],
+);

@@ -67,7 +67,7 @@ export function localCommands(parts: LocalCommandParts): (LocalSpec | SessionRea
     ...pubsubCommands(parts),
     ...sentinelCommands(parts),
     ...streamCommands,
-    hashImportCommand(parts),
+    hashImportCommand,
     ...transactionCommands(parts),
   ];
 }

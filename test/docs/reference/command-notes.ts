@@ -126,7 +126,10 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     'himport|set',
     'Stores an ordinary hash, so it saves no memory. Not available in scripts or over HTTP.',
   ],
-  ['himport|prepare', 'Send it again after a reconnect, and to each shard.'],
+  [
+    'himport|prepare',
+    "Send it again after a reconnect, and to each shard. A connection's fieldsets take at most 1 MiB.",
+  ],
   [
     'exec',
     "Supports Valkey 9.2's `IFEQ`, `IFNE`, `NX` and `XX`, which need fewer round trips than `WATCH`.",

@@ -31,12 +31,12 @@ it('a long transaction gets the fields too', async () => {
   expect(await ask(pipe, 'DBSIZE', 'HGETALL h0')).toEqual([':1100', '[name ann]']);
 });
 
-it('fieldsets, and the transactions that use them, stay within the query buffer', async () => {
+it('fieldsets are bounded, and so are the transactions that use them', async () => {
   const pipe = await (await startNode({ 'client-query-buffer-limit': '1mb' })).pipe();
   const prepare = (name: string) => `HIMPORT PREPARE ${name} ${'f'.repeat(400_000)}`;
   expect(await ask(pipe, prepare('a'), prepare('a'), prepare('b'), prepare('c'))).toEqual([
     ...['+OK', '+OK', '+OK'],
-    '-ERR the fieldsets exceed client-query-buffer-limit: discard some',
+    "-ERR a connection's fieldsets take at most 1048576 bytes",
   ]);
   const sets = ['x', 'y', 'z', 'w'].map((key) => `HIMPORT SET ${key} a 1`);
   expect((await ask(pipe, 'MULTI', ...sets, 'EXEC', 'DBSIZE')).slice(-2)).toEqual([
