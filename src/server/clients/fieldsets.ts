@@ -1,8 +1,9 @@
 /** A connection's fieldsets: the named lists of hash fields that HIMPORT PREPARE declares. */
 import { Args } from '../../resp/args.js';
 import { fieldsetAt } from '../../statemachine/api/commands.js';
-import { serverLimits } from '../limits.js';
 
+/** The memory of one connection's fieldsets, which the clients' budget doesn't cover. */
+export const fieldsetBytesMax = 1024 * 1024;
 /** The approximate memory of a fieldset in addition to its name and fields. */
 const overheadBytes = 200;
 const unknown = new Uint8Array(0);
@@ -16,7 +17,7 @@ export class Fieldsets {
   /** Adds or replaces a fieldset. Returns false if they would then take too much memory. */
   set(name: string, encoded: Uint8Array): boolean {
     const bytes = this.bytes - this.bytesOf(name) + overheadBytes + name.length + encoded.length;
-    if (bytes > serverLimits.fieldsetBytesMax) return false;
+    if (bytes > fieldsetBytesMax) return false;
     this.bytes = bytes;
     this.encoded ??= new Map();
     this.encoded.set(name, encoded);

@@ -1,6 +1,6 @@
 /** HIMPORT. Its subcommands manage the connection's fieldsets, except for SET, which is a write. */
 import { encodeFieldset, hashImportSpec } from '../../statemachine/api/commands.js';
-import { serverLimits } from '../limits.js';
+import { fieldsetBytesMax } from '../clients/fieldsets.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 
 // Earlier writes already have their fields, so these subcommands don't have to wait for them.
@@ -12,11 +12,11 @@ const described = {
   anytime: true,
 } as const;
 
-const tooLarge = `ERR a connection's fieldsets take at most ${serverLimits.fieldsetBytesMax} bytes`;
+const tooLarge = `ERR a connection's fieldsets take at most ${fieldsetBytesMax} bytes`;
 
 const prepare: LocalSpec['run'] = ({ session }, args, reply) => {
   // Don't sort fields that can't be kept anyway.
-  if (args.byteLength > 2 * serverLimits.fieldsetBytesMax) return reply.error(tooLarge);
+  if (args.byteLength > 2 * fieldsetBytesMax) return reply.error(tooLarge);
   const fields = Array.from({ length: args.count - 3 }, (_, nth) => args.view(3 + nth));
   const encoded = encodeFieldset(fields);
   if (encoded === null) reply.error('ERR duplicate field name in fieldset');
