@@ -53,6 +53,11 @@ it('sends commands to their shards, and some to all', async () => {
   const scanned: string[] = [];
   for await (const page of client.scanIterator({ COUNT: 4 })) scanned.push(...page);
   expect([scanned.sort(), (await client.keys('*')).sort()]).toEqual([keys, keys]);
+  for (const key of keys) await client.sendCommand(['BLESS', 'SET', key, 'NO-EVICT']);
+  const pages: [string, string[]][] = [];
+  do pages.push(await client.sendCommand(['BLESS', 'SCAN', pages.at(-1)?.[0] ?? '0', 'NO-EVICT']));
+  while (pages.at(-1)![0] !== '0');
+  expect(pages.flatMap(([, page]) => page).sort()).toEqual(keys);
   expect(await client.dbSize()).toBe(30);
   await expect(client.mGet(['a', 'b'])).rejects.toThrow('CROSSSLOT');
   await expect(client.multi().incr('a').incr('b').exec()).rejects.toThrow('CROSSSLOT');

@@ -23,12 +23,12 @@ function side(type: string, read: (words: readonly string[]) => Reply) {
 
 type Side = ReturnType<typeof side>;
 
-async function differences(source: Side, cluster: Side): Promise<string[]> {
+async function differences(source: Side, cluster: Side, hasBless = false): Promise<string[]> {
   const lines: string[] = [];
   const scope = { databases: [0], databaseOf: () => 0, isWanted: () => true };
   const verdict = new Verdict((line) => lines.push(line));
   const options = { source, cluster, scope, verdict, match: null, hasExpireTime: true };
-  await new Comparison({ ...options, pauseMs: 0 }).run();
+  await new Comparison({ ...options, hasBless, pauseMs: 0 }).run();
   return lines;
 }
 
@@ -39,6 +39,18 @@ it('never takes values for equal that it cannot read', async () => {
   ]);
   const failing = side('list', () => new Error('ERR no'));
   expect(await differences(failing, failing)).toEqual(["'a' cannot be compared: ERR no"]);
+});
+
+it("compares blessings and members' TTLs", async () => {
+  const set = (flags: readonly string[], time: string) =>
+    side('set', ([name]) => (name === 'BLESS' ? flags : name === 'SMEMBERS' ? ['m'] : [time]));
+  const [plain, blessed] = [set([], '-1'), set(['NO-EVICT'], '-1')];
+  expect(await differences(blessed, blessed, true)).toEqual([]);
+  expect(await differences(blessed, plain, true)).toEqual(["'a' is only blessed at the source"]);
+  expect(await differences(plain, blessed, true)).toEqual(["'a' is only blessed in the cluster"]);
+  expect(await differences(set([], '5'), plain)).toEqual([
+    "'a' has members that expire at different times",
+  ]);
 });
 
 it('compares a Roaring bitmap with its string', async () => {

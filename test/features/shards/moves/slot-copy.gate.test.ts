@@ -86,8 +86,8 @@ function contentOf(machine: CommandMachine): Record<string, string> {
     const [key, database] = [Buffer.from(name).toString('latin1'), keyspace.databaseOf(record)];
     const replies = ['PEXPIRETIME', 'DUMP'].map((read) => machine.runIn(database, read, key));
     const digest = hash('md5', replies.join());
-    found[`${database} ${key}`] =
-      `${keyspace.charge(record)} ${keyspace.protection(record)} ${keyspace.isBlessed(record)} ${digest}`;
+    const protection = [keyspace.protection(record), keyspace.isBlessed(record)];
+    found[`${database} ${key}`] = `${keyspace.charge(record)} ${protection} ${digest}`;
   }
   return found;
 }

@@ -182,7 +182,8 @@ it('a script that hits a limit leaves the TTLs as they were', () => {
   const machine = start();
   machine.run('SADDEX', 's', 'PX', '50', ...list(['a']));
   const calls =
-    "redis.call('SPERSIST', 's', 'MEMBERS', 1, 'a') redis.call('SADDEX', 's', 'PX', 9, 'MEMBERS', 1, 'b')";
+    "redis.call('SPERSIST', 's', 'MEMBERS', 1, 'a') " +
+    "redis.call('SADDEX', 's', 'PX', 9, 'MEMBERS', 1, 'b')";
   expect(machine.run('EVAL', `${calls} while true do end`, '0')).toMatch(/^-/);
   expect(integers(machine.run('SPTTL', 's', ...list(['a', 'b'])))).toEqual([50, -2]);
   machine.nowMs += 50;
