@@ -14,7 +14,7 @@ import { isTransient, noAuth, redirectsClient, refusalText } from '../group/refu
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
-import { execSpec, hashImportSpec } from '../statemachine/api/commands.js';
+import { execSpec } from '../statemachine/api/commands.js';
 import { namesOrderedSession } from '../statemachine/api/sessions.js';
 import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api/specs.js';
 import type { Acl } from './acl/acl.js';
@@ -23,6 +23,7 @@ import { withRights } from './acl/script-rights.js';
 import type { Client, Stall } from './clients/client.js';
 import type { ClientPause } from './clients/client-pause.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
+import { hashImportSpec } from './clients/fieldsets.js';
 import type { LargeWrites } from './clients/large-writes.js';
 import type { Maintenance } from './clients/maintenance.js';
 import type { Session } from './clients/session.js';

@@ -1,7 +1,9 @@
 /** A connection's fieldsets: the named lists of hash fields that HIMPORT PREPARE declares. */
 import { Args } from '../../resp/args.js';
-import { fieldsetAt } from '../../statemachine/api/commands.js';
+import { fieldsetAt, specByName } from '../../statemachine/api/commands.js';
 
+/** HIMPORT SET, whose arguments must pass through Fieldsets.expand() before they are logged. */
+export const hashImportSpec = specByName('himport|set')!;
 /** The memory of one connection's fieldsets, which the clients' budget doesn't cover. */
 export const fieldsetBytesMax = 1024 * 1024;
 /** The approximate memory of a fieldset in addition to its name and fields. */

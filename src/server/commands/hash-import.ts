@@ -1,6 +1,6 @@
 /** HIMPORT. Its subcommands manage the connection's fieldsets, except for SET, which is a write. */
-import { encodeFieldset, hashImportSpec } from '../../statemachine/api/commands.js';
-import { fieldsetBytesMax } from '../clients/fieldsets.js';
+import { encodeFieldset } from '../../statemachine/api/commands.js';
+import { fieldsetBytesMax, hashImportSpec } from '../clients/fieldsets.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 
 // Earlier writes already have their fields, so these subcommands don't have to wait for them.

@@ -13,7 +13,6 @@ import {
   conditionSpec,
   execReadSpec,
   execSpec,
-  hashImportSpec,
   missingKeyMark,
   watchVersion,
 } from '../../statemachine/api/commands.js';
@@ -22,6 +21,7 @@ import { allKeys, noKeys, type ReadContext, withKeyUses } from '../../statemachi
 import type { Acl } from '../acl/acl.js';
 import { withRights } from '../acl/script-rights.js';
 import { Client } from '../clients/client.js';
+import { hashImportSpec } from '../clients/fieldsets.js';
 import { PackedBlock, QueuedCommands } from '../clients/queued-commands.js';
 import {
   type ClientCommand,

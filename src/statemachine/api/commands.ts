@@ -13,7 +13,6 @@ export { conditionAt, conditionKeysIn, conditionSpec } from '../commands/exec/co
 export { angleOf, distanceBetween } from '../commands/geo/distances.js';
 export { distanceUnits } from '../commands/geo/geo-arguments.js';
 export { latitudeMax, longitudeMax, type Position } from '../commands/geo/geo-hash.js';
-export { encodeFieldset, fieldsetAt, hashImportSpec } from '../commands/hashes/hash-import.js';
 export { isOrderToRaise, raiseLevelSpec } from '../commands/raise-level.js';
 export {
   EncodedBlock,
@@ -36,3 +35,4 @@ export {
 } from '../machine/logged-commands.js';
 export { fenceSpec } from '../parts/history/history-part.js';
 export { relayCommands, relayLapseSpec } from '../parts/relays/relay-commands.js';
+export { encodeFieldset, fieldsetAt } from '../values/fieldset-format.js';
