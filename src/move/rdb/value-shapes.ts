@@ -86,7 +86,7 @@ export function shapeOf(kind: number): Shape | null {
   return shapes.get(kind) ?? null;
 }
 
-/** Explains why a Roaring bitmap of this length can't become a string, or returns null if it can. */
+/** Explains why a bitmap of this length can't become a string, or returns null if it can. */
 export function whyBitmapIsLeftOut(length: number): string | null {
   if (length <= stringBytesMax) return null;
   return `is a bitmap of ${length} bytes, but a string has at most ${stringBytesMax}`;

@@ -23,7 +23,7 @@ function readPacked(payload: DumpReader): Uint8Array[] | null {
   return packed === null ? null : readListpack(packed, payload.level);
 }
 
-/** Passes each field of a payload to `add`. Returns false if it is damaged, or `add` returns false. */
+/** Passes each field to `add`. Returns false if that does, or if the payload is damaged. */
 export function readTemplateHash(
   payload: DumpReader,
   add: (field: Uint8Array, value: Uint8Array) => unknown,

@@ -1,6 +1,6 @@
 /**
- * Encodes the fields that HIMPORT SET has in the log. The number of fields (u32) is followed by each
- * field: the index of its value (u32), its length (u32) and its name.
+ * Encodes the fields that HIMPORT SET has in the log. The number of fields (u32) is followed by
+ * each field: the index of its value (u32), its length (u32) and its name.
  */
 import { wordAt } from '../keyspace/trees/nodes.js';
 

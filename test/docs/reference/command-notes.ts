@@ -128,11 +128,12 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ],
   [
     'himport|prepare',
-    "Send it again after a reconnect, and to each shard. A connection's fieldsets take at most 1 MiB.",
+    'Send it again after a reconnect, and to each shard. All fieldsets share 1 MiB.',
   ],
   [
     'exec',
-    "Supports Valkey 9.2's `IFEQ`, `IFNE`, `NX` and `XX`, which need fewer round trips than `WATCH`.",
+    "Supports Valkey 9.2's `IFEQ`, `IFNE`, `NX` and `XX`, which save `WATCH`'s round trips. " +
+      "`MONITOR` and `COMMAND GETKEYS` don't show these conditions.",
   ],
   ['xadd', "`*` uses the cluster's clock. IDs are never reused, even after a failover."],
   ['xadd xtrim', 'With `~` it removes whole blocks of up to 25 entries.'],

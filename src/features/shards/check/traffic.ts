@@ -7,7 +7,7 @@ import type { Args } from '../../../resp/args.js';
 import { Client } from '../../../server/clients/client.js';
 import { programOf } from '../../../server/map-readers.js';
 import type { CommandObserver } from '../../../server/pushes/monitors.js';
-import { isExec } from '../../../statemachine/api/commands.js';
+import { conditionSpec, forEachQueued, isExec } from '../../../statemachine/api/commands.js';
 import type { ScriptCall } from '../../../statemachine/api/scripts.js';
 import {
   commonSlot,
@@ -78,7 +78,7 @@ export class Traffic implements CommandObserver {
     // Skip the console's commands, because the console knows how to query every shard.
     if (client.isOfConsole || spec.name === 'shard-check') return;
     this.commands++;
-    if (isExec(spec)) this.transaction(client);
+    if (isExec(spec)) this.transaction(client, args);
     else this.command(client, spec, args);
     if (spec.name === 'watch') this.watch(client, spec, args);
     else if (isExec(spec) || ['unwatch', 'discard', 'reset'].includes(fullName(spec))) {
@@ -125,11 +125,16 @@ export class Traffic implements CommandObserver {
     this.watches.set(client, { slot, example: () => text });
   }
 
-  private transaction(client: Client): void {
+  private transaction(client: Client, exec: Args): void {
     // Keep the first command for each slot, to show in the example why the transaction would fail.
     const bySlot = new Map<number, Used>();
     const add = (used: Used) => bySlot.has(used.slot) || bySlot.set(used.slot, used);
     for (const used of [this.watches.get(client) ?? []].flat()) add(used);
+    forEachQueued(exec, (opcode, queued) => {
+      if (opcode !== conditionSpec.opcode) return;
+      const example = `EXEC ${queued.text(2).toUpperCase()} ${queued.text(1, keyBytesMax)}`;
+      add({ slot: slotOfKeys(conditionSpec, queued), example: () => example });
+    });
     for (const { spec, args } of client.session.queued ?? []) {
       add({ slot: this.command(client, spec, args), example: () => exampleOf(spec, args) });
     }

@@ -1,6 +1,6 @@
 /**
  * Enforces MAXCOUNT and MAXSIZE, which limit the reply of XREAD or XREADGROUP over all its streams.
- * Sizes are those of RESP2, because the nodes that apply a command don't know its client's protocol.
+ * Sizes are those of RESP2, because the other nodes don't know the client's protocol.
  */
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
 import { type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
@@ -78,7 +78,7 @@ export function* idsFrom(stream: StreamItems, first: StreamId, countMax: number)
   }
 }
 
-/** Returns a function that measures an entry's reply. It parses a block once for all its entries. */
+/** Returns a function that measures an entry's reply. It parses each block only once. */
 function entrySizes(stream: StreamItems): (id: StreamId) => number {
   const sizes = new Map<StreamId, number>();
   const measureBlock = (id: StreamId) => {
