@@ -2,6 +2,8 @@
 import type { TLSSocket } from 'node:tls';
 import { hasPeerCertificate } from './peer-certificate.js';
 
+/** `setup` recognizes this refusal of a running node. */
+export const requiresCertificate = 'this port requires a client certificate';
 const untrusted = 'the client certificate was not issued by a CA that this node trusts';
 
 const certificateProblems: ReadonlyMap<string, string> = new Map([
@@ -23,7 +25,7 @@ const certificateProblems: ReadonlyMap<string, string> = new Map([
 export function certificateProblem(socket: TLSSocket, isRequired: boolean): string | null {
   if (socket.authorized) return null;
   if (!hasPeerCertificate(socket)) {
-    return isRequired ? 'this port requires a client certificate' : null;
+    return isRequired ? requiresCertificate : null;
   }
   const code = String(socket.authorizationError);
   return certificateProblems.get(code) ?? `the client certificate is not accepted: ${code}`;
