@@ -7,7 +7,7 @@ import { keyspaceSpecs, keyspaceSubcommands } from '../../src/statemachine/api/c
 import { sha1Hex } from '../../src/statemachine/bytes/sha1.js';
 import { fullName, type KeyspaceSpec } from '../../src/statemachine/specs/command-spec.js';
 import { documentReads } from './commands/json/json-samples.js';
-import { type Draw, sampleLibrary, writeSamples } from './write-samples.js';
+import { type Draw, importedHash, sampleLibrary, writeSamples } from './write-samples.js';
 
 export const tableSpecs: readonly KeyspaceSpec[] = [...keyspaceSpecs, ...keyspaceSubcommands];
 
@@ -48,7 +48,14 @@ const irregular: Readonly<Record<string, (draw: Draw) => readonly string[]>> = {
   'bless|set': (draw) => [draw.key(), 'NO-EVICT'],
   'bless|clear': (draw) => [draw.key(), 'NO-EVICT'],
   'bless|scan': (draw) => [String(draw.below(9)), 'NO-EVICT', 'COUNT', '2'],
-  xread: (draw) => ['COUNT', '5', 'STREAMS', `x${draw.below(2)}`, '0'],
+  'himport|set': importedHash,
+  xread: (draw) => [
+    draw.of(['COUNT', 'MAXCOUNT', 'MAXSIZE']),
+    '5',
+    'STREAMS',
+    `x${draw.below(2)}`,
+    '0',
+  ],
   'json.debug': (draw) => ['MEMORY', `j${draw.below(3)}`],
   eval_ro: (draw) => [reader, '1', draw.key()],
   evalsha_ro: (draw) => [sha1Hex(reader), '1', draw.key()],

@@ -6,6 +6,7 @@
 import { latin1Bytes } from '../../src/statemachine/bytes/latin1.js';
 import { sha1Hex } from '../../src/statemachine/bytes/sha1.js';
 import { dumpString } from '../../src/statemachine/commands/strings/string-type.js';
+import { encodeFieldset } from '../../src/statemachine/values/fieldset-format.js';
 import { documentWrites } from './commands/json/json-samples.js';
 import { dumpedValues } from './dumped-values.js';
 
@@ -98,6 +99,11 @@ const elements = (draw: Draw) =>
     draw.below(50) === 0 ? draw.value() : `e${draw.below(30)}`,
   );
 const end = (draw: Draw) => draw.of(['LEFT', 'RIGHT']);
+const amount = (draw: Draw) => [
+  draw.of(['COUNT', 'EXACTLY']),
+  draw.of(['1', '3', '200']),
+  draw.of(['OBO', 'BULK']),
+];
 const stream = (draw: Draw) => `x${draw.below(2)}`;
 /** A stream with the group `g`. */
 const dumpedStream = dumpedValues.at(-1)!;
@@ -128,6 +134,12 @@ function fields(draw: Draw): readonly string[] {
   const field = [draw.of(['u7', 'i13', 'i64']), offset(draw)];
   const change = [draw.of(['SET', 'INCRBY']), ...field, String(draw.below(90))];
   return draw.of([[...overflow, ...change, 'GET', 'u3', '0'], change]);
+}
+
+/** Returns the arguments of HIMPORT SET as they are logged. */
+export function importedHash(draw: Draw): readonly string[] {
+  const fieldset = encodeFieldset([latin1Bytes('name'), latin1Bytes(field(draw))])!;
+  return [hash(draw), String.fromCharCode(...fieldset), draw.value(), 'v'];
 }
 
 /** Returns a valid payload, or an invalid one. */
@@ -258,6 +270,8 @@ export const writeSamples: Readonly<Record<string, Sample>> = {
   lrem: (draw) => [list(draw), draw.of(['0', '2', '-3']), `e${draw.below(30)}`],
   ltrim: (draw) => [list(draw), index(draw), '-2'],
   lmove: (draw) => [list(draw), list(draw), end(draw), end(draw)],
+  lmovem: (draw) => [list(draw), list(draw), end(draw), end(draw), ...amount(draw)],
+  blmovem: (draw) => [list(draw), list(draw), end(draw), end(draw), '0', ...amount(draw)],
   blpop: (draw) => [list(draw), list(draw), '0'],
   brpop: (draw) => [list(draw), '0.5'],
   blmpop: (draw) => ['0', '2', list(draw), list(draw), end(draw), 'COUNT', '20'],
@@ -299,6 +313,17 @@ export const writeSamples: Readonly<Record<string, Sample>> = {
   bzpopmin: (draw) => [sortedSet(draw), sortedSet(draw), '0'],
   bzpopmax: (draw) => [sortedSet(draw), '0'],
   bzmpop: (draw) => ['0', '2', sortedSet(draw), sortedSet(draw), 'MAX', 'COUNT', '2'],
+  zmove: (draw) => [
+    sortedSet(draw),
+    sortedSet(draw),
+    ...draw.of([['MIN'], ['MAX', 'COUNT', '90'], ['BYSCORE', score(draw), score(draw)]]),
+  ],
+  bzmove: (draw) => [sortedSet(draw), sortedSet(draw), 'MIN', '0', 'COUNT', '20'],
+  zmovemember: (draw) => {
+    const names = members(draw);
+    const keys = [sortedSet(draw), sortedSet(draw)];
+    return [...keys, ...draw.of([[], ['NX'], ['XX']]), 'MEMBERS', String(names.length), ...names];
+  },
   zmpop: (draw) => ['2', sortedSet(draw), sortedSet(draw), 'MIN', 'COUNT', '20'],
   zunionstore: (draw) => [sortedSet(draw), ...merged(draw), 'WEIGHTS', '0.3', '-2'],
   zinterstore: (draw) => [sortedSet(draw), ...merged(draw), 'AGGREGATE', 'MAX'],

@@ -1,22 +1,13 @@
 /** What the recorded replies can't show about LMOVEM, ZMOVE and the other newer commands. */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
-import { encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
 import { neededLevel } from '../../../src/statemachine/specs/command-spec.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 
 function start(settings: Record<string, number | string> = {}): CommandMachine {
-  const all = Object.entries({ level: newestLevel(), ...settings });
-  const machine = new CommandMachine();
-  machine.replay(
-    encodeSettings(
-      machine.nowMs,
-      0,
-      all.map(([name, value]) => [name, `${value}`]),
-    ),
-  );
-  return machine;
+  const all = { level: newestLevel(), 'maxmemory-policy': 'allkeys-lru', ...settings };
+  return new CommandMachine(Object.entries(all).map(([name, value]) => [name, `${value}`]));
 }
 
 const ask = (machine: CommandMachine, line: string) => machine.run(...line.split(' '));
@@ -96,9 +87,9 @@ it.each(everything)('%s changes nothing if it exceeds a limit', (line) => {
 });
 
 it.each(everything)('%s evicts nothing to make space for a second copy', (line) => {
-  const machine = start({ maxmemory: 500_000, 'maxmemory-policy': 'allkeys-lru' });
+  const machine = start({ maxmemory: 400_000 });
   ask(machine, 'SET old value');
-  fill(machine, 100, 1400);
+  fill(machine, 100, 1200);
   expect(ask(machine, line)).toMatch(/^\*100\r\n/);
   expect(ask(machine, 'DBSIZE')).toBe(':3\r\n');
 });

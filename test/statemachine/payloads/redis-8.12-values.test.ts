@@ -1,7 +1,6 @@
 /** RESTORE turns Redis's template hashes and Roaring bitmaps into ordinary values. */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
-import { encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
 import { dumpOf, footerBytes } from '../../../src/statemachine/payloads/dump-format.js';
 import { neededLevel } from '../../../src/statemachine/specs/command-spec.js';
 import { CommandMachine } from '../command-machine.js';
@@ -9,9 +8,8 @@ import { argsOf, specOf } from '../words.js';
 import { bitmaps, dumpOfKey, hashes } from './redis-8.12-values.js';
 
 function start(level = newestLevel(), maxmemory = '0'): CommandMachine {
-  const machine = new CommandMachine([['level', String(level)]]);
-  machine.replay(encodeSettings(machine.nowMs, 0, [['maxmemory', maxmemory]]));
-  return machine;
+  const settings = { level: String(level), maxmemory, 'maxmemory-policy': 'allkeys-lru' };
+  return new CommandMachine(Object.entries(settings));
 }
 
 const restoring = (payload: Uint8Array) => [

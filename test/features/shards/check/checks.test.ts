@@ -44,6 +44,7 @@ it('lists what shards would refuse at any node, and nothing that they would run'
   await good(['EVAL', copy, '1', '{u}a', '{u}b'], 'SORT {u}l BY {u}w*');
   await bad('MSET a secret b secret', 'MSET c 1 d 2', 'SWAPDB 1 2', 'SORT l BY w*', 'DBSIZE');
   await bad('MULTI', 'SET a secret', 'INCR n', 'EXEC', 'WATCH a', 'MULTI', 'GET b', 'EXEC');
+  await bad('MULTI', 'GET b', 'EXEC XX a');
   await bad(['EVAL', copy, '1', 'a', 'b'], ['EVAL_RO', "return redis.call('GET', 'z')", '0']);
   const report = await check.end();
 
@@ -59,6 +60,7 @@ it('lists what shards would refuse at any node, and nothing that they would run'
     'refused|SWAPDB|bad|1|SWAPDB is not allowed in cluster mode',
     'script|SHA|bad|1|SET b, with KEYS a',
     'script|SHA||1|GET z, with no KEYS',
+    'transaction|EXEC, GET|bad|1|EXEC XX a; GET b',
     'transaction|SET, INCR|bad|1|SET a; INCR n',
     'transaction|WATCH, GET|bad|1|WATCH a; GET b',
     'user|app||1|',

@@ -10,7 +10,7 @@ import { fullName } from '../../../../src/statemachine/specs/command-spec.js';
 import { keyTexts } from '../../../../src/statemachine/specs/key-arguments.js';
 import { CommandMachine } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
-import { Draw, writeSamples } from '../../write-samples.js';
+import { Draw, importedHash, writeSamples } from '../../write-samples.js';
 import { find } from '../keyspace-helpers.js';
 
 const creations = [
@@ -58,6 +58,7 @@ it('a write is one use of each key that it names, whatever the type and the outc
     ...writeSamples,
     'bless|set': () => ['k', 'NO-EVICT'],
     'bless|clear': () => ['k', 'NO-EVICT'],
+    'himport|set': importedHash,
     'xgroup|create': () => ['k', 'h', '0'],
     'xgroup|setid': () => ['k', 'g', '0'],
     'xgroup|destroy': () => ['k', 'other'],
