@@ -52,7 +52,7 @@ it('lists what shards would refuse at any node, and nothing that they would run'
     [kind, what.replace(/^\w{40}$/, 'SHA'), client.split('lib=')[1], count, example].join('|'),
   );
   expect(rows.sort()).toEqual([
-    'client||bad|8|',
+    'client||bad|9|',
     'command|MSET|bad|2|MSET a b',
     'index|loose||1|',
     'one-shard|DBSIZE|bad|1|',
