@@ -199,10 +199,6 @@ export const visits = [
   'LPOS big:list missing',
   'SORT big:list LIMIT 0 1',
   'SINTERCARD 2 big:set big:set',
-  'SUNIONCARD 2 big:set big:set',
-  'SDIFFCARD 2 big:set big:set',
-  'LMOVEM big:list big:list LEFT RIGHT COUNT 100000000 BULK',
-  'ZMOVE big:zset out BYSCORE -inf inf',
   'SDIFF big:set big:set',
   'SUNIONSTORE out big:set big:set',
   'ZINTERCARD 2 big:zset big:set',
@@ -245,6 +241,9 @@ const texts: readonly ((draw: Draw) => string)[] = [
       `${' big:small'.repeat(count)}`
     );
   },
+  (d) => `${d.of(['SUNIONCARD', 'SDIFFCARD'])} 2 big:set big:wide`,
+  (d) => `LMOVEM big:list big:list LEFT RIGHT COUNT ${1 + d.upTo(100_000_000)} BULK`,
+  (d) => `ZMOVE big:zset out MAX COUNT ${1 + d.upTo(100_000_000)}`,
   (d) => `SRANDMEMBER ${d.of(['big:wide', 'big:set'])} -${d.upTo(100_000)}`,
   (d) => `HRANDFIELD big:hash -${d.upTo(100_000)} WITHVALUES`,
   (d) =>

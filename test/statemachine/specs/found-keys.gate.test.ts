@@ -72,6 +72,8 @@ const samples: Readonly<Record<string, Sample>> = {
   georadiusbymember: radius('$x'),
   msetex: sample([], '2 $a $x $b $y', '1 $a $x NX EX 10'),
   sintercard: sample(['SADD $a $x', 'SADD $b $x'], '2 $a $b', '1 $a LIMIT 1'),
+  sunioncard: sample(['SADD $a $x', 'SADD $b $x'], '2 $a $b', '1 $a LIMIT 1'),
+  sdiffcard: sample(['SADD $a $x', 'SADD $b $x'], '2 $a $b', '1 $a LIMIT 1'),
   zintercard: sample(zsets, '2 $a $b', '1 $a LIMIT 1'),
   zunion: sample(zsets, ...merges),
   zinter: sample(zsets, ...merges),
