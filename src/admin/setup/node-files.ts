@@ -49,9 +49,10 @@ export const peerOf = (host: string) => formatHostPort(peerAddress(host));
 const membersOf = (hosts: readonly string[]) =>
   hosts.map((host, at) => `${memberId(at)}=${peerOf(host)}`);
 
-/** YAML would read an IPv6 address in brackets as a list. */
+/** YAML would misread an IPv6 address in brackets, `page:` and `null`. */
 function settingLine(name: string, value: string): string {
-  return `${name}: ${/^[\w/][\w/.:=,-]*$/.test(value) ? value : JSON.stringify(value)}`;
+  const isPlain = /^[\w/][\w/.:=,-]*$/.test(value) && !/:$|^null$/i.test(value);
+  return `${name}: ${isPlain ? value : JSON.stringify(value)}`;
 }
 
 /** Returns the settings that make every port require TLS, without client certificates. */
