@@ -99,6 +99,9 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     'Returns at most 100,000 members when repeats are allowed.',
   ],
   ['hlen', 'Does not count expired fields. Redis counts them until they are removed.'],
+  ['scard srem', 'Does not count expired members. Redis counts them until they are removed.'],
+  ['bless|set', "Blessed keys don't get Redis's extra 25% of memory."],
+  ['bless|scan', 'Passes over all keys, so it may return many empty pages.'],
   [
     'hsetex hgetex hexpire hpexpire hexpireat hpexpireat',
     'Options may also come after the fields.',

@@ -109,6 +109,16 @@ const changes: Readonly<Record<string, readonly (() => (string | number)[])[]>> 
 };
 const keyCount = 5;
 
+/** Returns a move between the keys, or another write if the type has none. */
+function newerCommand(type: string, key: string, other: string): [string, ...(string | number)[]] {
+  const count = 1 + below(200);
+  if (type === 'l') return ['LMOVEM', key, other, 'LEFT', 'RIGHT', 'COUNT', count, 'BULK'];
+  if (type === 'h') return ['HIMPORT', 'SET', key, 'pair', count, member()];
+  if (type !== 'z') return ['PERSIST', key];
+  if (below(2) === 0) return ['ZMOVE', key, other, 'MAX', 'COUNT', count];
+  return ['ZMOVEMEMBER', key, other, 'MEMBERS', 2, member(), member()];
+}
+
 function command(types: string): [string, ...(string | number)[]] {
   const type = types[below(types.length)]!;
   const key = `k:${type}${below(keyCount)}`;
@@ -126,6 +136,9 @@ function command(types: string): [string, ...(string | number)[]] {
       return ['COPY', key, other, 'REPLACE'];
     case 5:
       return ['BLESS', draw.of(['SET', 'CLEAR']), key, 'NO-EVICT'];
+    case 6:
+    case 7:
+      return newerCommand(type, key, other);
     default: {
       const [name, ...words] = changes[type]![below(changes[type]!.length)]!();
       return [String(name), key, ...words];
@@ -157,6 +170,7 @@ it.each(
   ]),
 )('bring equal keys of the types %s', async (types, rounds) => {
   await there.flushdb();
+  await there.call('HIMPORT', 'PREPARE', 'pair', 'one', 'two');
   random.seed(5);
   for (let round = 0; round < byTier({ quick: 5, usual: rounds, full: 300 }); round++) {
     const some = Array.from({ length: 1 + below(40) }, () => command(types));
