@@ -34,6 +34,8 @@ export function smallChange(random: Random, members: number): Command[] {
     ['LMPOP', '2', 'none', 'jobs', end(), 'COUNT', few],
     ['BLPOP', 'jobs', '1'],
     ['LMOVE', pick('list', 'jobs'), pick('list', 'jobs', 'small'), end(), end()],
+    ['ZMOVE', 'zset', 'moved', pick('MIN', 'MAX'), 'COUNT', few],
+    ['LMOVEM', 'list', 'small', end(), end(), 'COUNT', few, 'OBO'],
     ['RPOPLPUSH', 'jobs', pick('jobs', 'small')],
     ['LREM', 'list', pick('1', '-1'), pick(some, 'same')],
     ['LSET', 'list', few, some],
