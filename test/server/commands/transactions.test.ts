@@ -195,7 +195,7 @@ describe('MULTI', () => {
   });
 
   it('is over when EXEC itself is refused', async () => {
-    const text = "discarded because of: wrong number of arguments for 'exec' command";
+    const text = 'discarded because of: invalid check condition syntax';
     await expectReplies(
       ['WATCH a', 'SET a 1', 'MULTI', 'SET a 2', 'EXEC now', 'GET a', 'EXEC', 'EXEC now'],
       [
@@ -206,7 +206,7 @@ describe('MULTI', () => {
         `-EXECABORT Transaction ${text}`,
         '$1\r\n1',
         '-ERR EXEC without MULTI',
-        `-EXECABORT Transaction ${text}`,
+        '-ERR EXEC without MULTI',
       ],
     );
   });
