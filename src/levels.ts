@@ -325,6 +325,8 @@ const table = {
   blessedKeys: 16,
   /** Set members can have their own TTLs. */
   memberTtls: 16,
+  /** HSCAN of a small hash skips expired fields that haven't been removed yet. */
+  scansSkipExpired: 16,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

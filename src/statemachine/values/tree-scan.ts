@@ -10,6 +10,7 @@ import { LimitedGlob } from '../bytes/glob.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import type { ItemTree } from '../keyspace/trees/item-tree.js';
 import type { ReadContext } from '../specs/command-spec.js';
+import { levelOfRead } from '../specs/newer-options.js';
 import type { ItemStrings } from './item-replies.js';
 import {
   invalidCursor,
@@ -25,7 +26,13 @@ const cursorMax = 2 ** 31 - 1;
 export interface ScannedTree {
   readonly items: {
     /** See MemberItems.scan(). */
-    scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number;
+    scan(
+      cursor: number,
+      count: number,
+      visit: () => boolean,
+      isPaged: boolean,
+      skipsExpired: boolean,
+    ): number;
   };
   /**
    * True if Redis would store this value as a listpack or intset, for which it returns all members
@@ -44,7 +51,7 @@ export interface ScannedTree {
  * scores. `open` returns null if the key doesn't exist, or undefined after an error reply.
  */
 export function replyScan(
-  { level, keyspace }: Pick<ReadContext, 'level' | 'keyspace'>,
+  { level, keyspace, isApplied }: Pick<ReadContext, 'level' | 'keyspace' | 'isApplied'>,
   args: Args,
   reply: ReplySink,
   open: () => ScannedTree | null | undefined,
@@ -70,7 +77,8 @@ export function replyScan(
       bytes += end - start;
       return bytes >= bytesMax;
     };
-    next = items.scan(cursor, options.count, visit, isPaged);
+    const skipsExpired = levelOfRead({ level, isApplied }) >= Level.scansSkipExpired;
+    next = items.scan(cursor, options.count, visit, isPaged, skipsExpired);
     const refusal = glob?.finish() ?? null;
     if (refusal !== null) return reply.error(refusal);
   }

@@ -225,8 +225,15 @@ export class MemberItems extends Collection {
    * throughout the scan is visited exactly once, whatever is added or removed between calls. A
    * small hash is visited in a single call unless `isPaged` is true.
    */
-  scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number {
-    if (this.isPlain && isPaged) return scanSmall(this, HASH_AT, cursor, count, visit);
+  scan(
+    cursor: number,
+    count: number,
+    visit: () => boolean,
+    isPaged: boolean,
+    skipsExpired: boolean,
+  ): number {
+    if (this.isPlain && isPaged)
+      return scanSmall(this, HASH_AT, cursor, count, visit, skipsExpired);
     const { tree, nodes, item } = this;
     writeHash(item, this.isPlain ? 0 : cursor);
     if (this.isPlain) tree.seekAt(0);

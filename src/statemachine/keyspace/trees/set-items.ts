@@ -5,7 +5,6 @@
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { HashItems } from './hash-items.js';
-import { lengthBytes } from './lengths.js';
 import { HASH_BYTES } from './member-items.js';
 
 /** The code of the type, as stored in the keyspace. */
@@ -58,15 +57,6 @@ export class SetItems extends HashItems {
     copyBytes(this.item, 0, item, from, to);
     this.tree.insertNext(this.item, 0, to - from);
     this.count++;
-  }
-
-  /** Leaves out expired members, which a scan couldn't move to. */
-  override sortedFields(): Uint8Array[] {
-    const fields = super.sortedFields();
-    if (this.liveCount === this.count) return fields;
-    return fields.filter((item) =>
-      this.find(item, HASH_BYTES + lengthBytes(item[HASH_BYTES]!), item.length),
-    );
   }
 
   /** Keeps the integers sorted, by finding the position with a binary search. */

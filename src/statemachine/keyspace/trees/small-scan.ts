@@ -16,7 +16,7 @@ interface SmallCollection {
  * Calls visit() for about `count` members whose hash codes are at least `cursor`, with the tree
  * positioned at each. visit() returns true to end the page early, but a page never ends between
  * equal hash codes. Returns the next cursor, or 0 at the end. `hashAt` is the hash code's offset in
- * the items from sortedFields().
+ * the items from sortedFields(). `skipsExpired` is only false below `Level.scansSkipExpired`.
  */
 export function scanSmall(
   items: SmallCollection,
@@ -24,6 +24,7 @@ export function scanSmall(
   cursor: number,
   count: number,
   visit: () => boolean,
+  skipsExpired = true,
 ): number {
   let [visited, last, isFull] = [0, -1, false];
   for (const item of items.sortedFields()) {
@@ -32,7 +33,7 @@ export function scanSmall(
     if ((visited >= count || isFull) && hash !== last) return hash;
     const lengthAt = hashAt + 4;
     const start = lengthAt + lengthBytes(item[lengthAt]!);
-    items.find(item, start, start + readLength(item, lengthAt));
+    if (!items.find(item, start, start + readLength(item, lengthAt)) && skipsExpired) continue;
     items.tree.read();
     isFull = visit();
     visited++;

@@ -153,6 +153,16 @@ describe('random commands hide expired members, however late they are removed', 
   });
 });
 
+it('HSCAN also skips the expired fields that have yet to be removed', () => {
+  restoreLimits = useLimits({ expirePerEntryMax: 1 });
+  const machine = start();
+  const value = 'x'.repeat(70);
+  machine.run('HSET', 'h', 'a', value);
+  machine.run('HSETEX', 'h', 'PX', '5', 'FIELDS', '3', 'b', '1', 'c', '2', 'd', '3');
+  machine.nowMs += 5;
+  expect(stringsOf(machine.run('HSCAN', 'h', '0')).slice(2)).toEqual(['a', value]);
+});
+
 it('reports the events of Redis, and deletes a set whose last member expires', () => {
   const machine = start();
   const events: string[] = [];

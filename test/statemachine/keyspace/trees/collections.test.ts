@@ -115,7 +115,7 @@ test('a scan visits once what is there all the time', () => {
         let cursor = 0;
         let round = 0;
         do {
-          cursor = hash.scan(cursor, count, visit, isPaged as boolean);
+          cursor = hash.scan(cursor, count, visit, isPaged as boolean, true);
           for (const [comes, number] of rounds[round++ % rounds.length]!) {
             const field = `other:${number}`;
             if (comes) set(field);
