@@ -39,9 +39,9 @@ beforeEach(async () => {
 });
 afterEach(() => box.close());
 
-async function setUp(): Promise<void> {
+async function setUp(flags = ''): Promise<void> {
   const [first, ...others] = machines;
-  const token = await first!.run('tgcache-node setup --memory 512mb 10.0.0.{1,2,3}');
+  const token = await first!.run(`tgcache-node setup --memory 512mb ${flags} 10.0.0.{1,2,3}`);
   for (const machine of others) {
     await machine.run('tgcache-node setup --memory 512mb --token', { TGCACHE_SETUP_TOKEN: token });
   }
@@ -75,7 +75,9 @@ it("upgrades the last release's cluster from all machines at once, under load", 
   await box.until('ls loaded');
   const levels = () =>
     box.run(`. machine1/etc/tgcache/secrets; export REDISCLI_AUTH=$TGCACHE_REQUIREPASS
-      for host in 10.0.0.{1,2,3}; do redis-cli -h $host -p 7001 info raft | grep -Po '^level:\\K\\d+'; done`);
+      for host in 10.0.0.{1,2,3}; do
+        redis-cli -h $host -p 7001 info raft | grep -Po '^level:\\K\\d+'
+      done`);
   const thrice = (level: number) => [level, level, level].join('\n');
   expect(await levels()).toBe(thrice(lastRelease.level));
 
@@ -87,15 +89,14 @@ it("upgrades the last release's cluster from all machines at once, under load", 
   expect(JSON.parse(await box.until('grep . result'))).toEqual({ errors: [], surplus: 0 });
 }, 300_000);
 
-it('applies an edit to a new cluster, and touches nothing if the edit is invalid', async () => {
+it('applies an edit to a cluster with TLS, but not an invalid one', async () => {
   await setUp();
   const [first] = machines;
   const before = pids();
-  for (const line of ['maxclients: many', 'tls-ca-cert-dir: /none\\ntls-replication: yes']) {
+  for (const line of ['maxclients: many', 'tls-ca-cert-dir: /none']) {
     const { code, stderr } = await first!.attempt(`cp /etc/tgcache/node.yaml saved
       trap 'cp saved /etc/tgcache/node.yaml' EXIT
-      sed -i '/^tls-replication/d' /etc/tgcache/node.yaml
-      printf '${line}\\n' >> /etc/tgcache/node.yaml
+      echo '${line}' >> /etc/tgcache/node.yaml
       ${restart}`);
     expect([code, stderr]).toEqual([2, expect.stringMatching(/maxclients|tls-/)]);
   }
@@ -107,4 +108,22 @@ it('applies an edit to a new cluster, and touches nothing if the edit is invalid
 
   await first!.run('systemctl stop tgcache');
   expect(await first!.run(`${restart} 2>&1`)).toMatch(/which is down.*n1 is ready/s);
+}, 300_000);
+
+it('moves a plain cluster to TLS in the two rounds that the manual describes', async () => {
+  await setUp('--no-tls');
+  await box.run('tgcache-node certs n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3');
+  const round = (editOf: (machine: Machine) => string) =>
+    Promise.all(machines.map((machine) => machine.run(`${editOf(machine)}\n${restart}`)));
+  await round(
+    ({ number }) => `printf '%s\\n' 'tls-port: 7002' 'tls-replication: optional' \\
+      "tls-ca-cert-file: $PWD/tls/ca.crt" "tls-cert-file: $PWD/tls/n${number}.crt" \\
+      "tls-key-file: $PWD/tls/n${number}.key" >> /etc/tgcache/node.yaml`,
+  );
+  await round(
+    () => `sed -i 's/^tls-replication.*/tls-replication: yes\\nhttp-tls: yes/
+      /^client-listen/s/:7001/:0/' /etc/tgcache/node.yaml`,
+  );
+  expect(events().slice(3)).toEqual([...inTurns, ...inTurns]);
+  expect(await machines[0]!.run('tgcache-node cluster status')).toContain('10.0.0.3:7002');
 }, 300_000);
