@@ -23,6 +23,7 @@ import { withRights } from './acl/script-rights.js';
 import type { Client, Stall } from './clients/client.js';
 import type { ClientPause } from './clients/client-pause.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
+import { hashImportSpec } from './clients/fieldsets.js';
 import type { LargeWrites } from './clients/large-writes.js';
 import type { Maintenance } from './clients/maintenance.js';
 import type { Session } from './clients/session.js';
@@ -70,6 +71,10 @@ const notQueued: ReadonlySet<string> = new Set([
   'quit',
   'reset',
 ]);
+
+/** A subcommand such as HIMPORT DISCARD is queued, although it has one of those names. */
+const isQueuedByMulti = ({ name, container }: AnySpec) =>
+  container !== undefined || !notQueued.has(name);
 
 /**
  * Returns whether the group's refusal stops MULTI from queueing the command. Transient refusals
@@ -191,7 +196,7 @@ export class Dispatcher {
     // PUBLISH waits while subscribers or other nodes can't keep up. Inside MULTI, it waits here,
     // before it is queued, because EXEC can't pause halfway.
     if (this.parts.publishers.holds(client, spec, args)) return 'wait';
-    if (client.session.queued !== null && !notQueued.has(spec.name)) {
+    if (client.session.queued !== null && isQueuedByMulti(spec)) {
       return this.enqueue(client, spec, args);
     }
     // This wait ends early if the client's input buffer fills up too (see RespConnection).
@@ -201,7 +206,7 @@ export class Dispatcher {
 
   /** For EXEC, rechecks the queued commands, because the node's status may have changed. */
   private checkProvisional({ session }: Client, spec: AnySpec, args: Args): Refusal | null {
-    const commands = spec.name === 'exec' ? (session.queued ?? []) : [{ spec, args }];
+    const commands = spec.name === 'exec' ? session.commandsOfExec(args) : [{ spec, args }];
     for (const each of commands) {
       const refusal = provisionalRefusal(each.spec, each.args, this.parts.group);
       if (refusal !== null) return refusal;
@@ -235,7 +240,7 @@ export class Dispatcher {
       this.parts.usage.rejected(spec);
       return this.replyError(client, error);
     }
-    const isQueued = session.queued !== null && !notQueued.has(spec.name);
+    const isQueued = session.queued !== null && isQueuedByMulti(spec);
     if (isQueued && kind === 'moved') return this.enqueue(client, spec, args, error);
     return this.refuse(client, error, spec);
   }
@@ -268,7 +273,10 @@ export class Dispatcher {
       const error = fault ?? this.checkArguments(spec, args);
       if (error !== null) return this.fail(client, error, spec);
       const { waiting } = spec;
-      const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
+      const blocks =
+        waiting !== undefined &&
+        waiting.reads?.timeoutMs(args) !== null &&
+        !waiting.findsNothing?.(args);
       if (blocks && attempt !== null && namesOrderedSession(attempt)) {
         return this.fail(client, blocksInOrder, spec);
       }
@@ -304,12 +312,14 @@ export class Dispatcher {
 
   /** Passes a command to the group. If it is refused, the client waits or gets an error. */
   private submit(client: Client, spec: KeyspaceSpec | SessionReadSpec, args: Args): Stall | null {
-    const bytes = args.byteLength;
+    const logged = spec === hashImportSpec ? client.session.fieldsets.expand(args) : args;
+    const bytes = logged.byteLength;
     const isLarge = bytes >= serverLimits.largeWriteBytesMin && spec.kind === 'write';
     if (isLarge && this.parts.largeWrites.holds(client, bytes)) return 'wait';
     const sent =
       spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
-    const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
+    const refusal =
+      sent === null ? client.submit(spec, logged) : client.submit(sent.spec, sent.args);
     if (refusal === null || !isTransient(refusal)) client.parkedUntilMs = 0;
     if (refusal === null) {
       if (isLarge && client.pending > 0) this.parts.largeWrites.submitted(client, bytes);

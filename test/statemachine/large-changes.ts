@@ -41,6 +41,7 @@ export function largeChanges(count: number): LargeChanges {
   const sorted = ['ZUNIONSTORE', 'x', '2', 'sorted', 'others'];
   const script = `redis.call('${set.join("', '")}') return redis.call('DEL', 'x')`;
   const fields = ['FIELDS', all, ...members];
+  const ofSet = ['MEMBERS', all, ...members];
   const stream = ['COPY', 'stream', 'x', 'REPLACE'];
   const document = ['JSON.SET', 'x', '$', JSON.stringify({ a: members, b: [members], n: 1 })];
   const ids = members.map((_, at) => `${at + 1}-0`);
@@ -108,6 +109,11 @@ export function largeChanges(count: number): LargeChanges {
       hgetdel: [hash, ['HGETDEL', 'x', ...fields]],
       hdel: [hash, ['HDEL', 'x', ...members]],
       srem: [set, ['SREM', 'x', ...members]],
+      saddex: [['SADDEX', 'x', 'PX', '1', ...ofSet]],
+      sexpire: [set, ['SEXPIRE', 'x', '0', ...ofSet]],
+      spexpire: [set, ['SPEXPIRE', 'x', '1', ...ofSet]],
+      sexpireat: [set, ['SEXPIREAT', 'x', '1', ...ofSet]],
+      spexpireat: [set, ['SPEXPIREAT', 'x', '1', ...ofSet]],
       spop: [set, ['SPOP', 'x', all]],
       sinterstore: [['SINTERSTORE', 'x', 'set', 'others']],
       sunionstore: [set],
@@ -116,6 +122,8 @@ export function largeChanges(count: number): LargeChanges {
       rpop: [list, ['RPOP', 'x', String(count - 1)]],
       blmpop: [list, ['BLMPOP', '0', '1', 'x', 'RIGHT', 'COUNT', String(count - 1)]],
       lmpop: [list, ['LMPOP', '1', 'x', 'LEFT', 'COUNT', String(count - 1)]],
+      lmovem: [list, ['LMOVEM', 'x', 'x', 'LEFT', 'RIGHT', 'COUNT', all, 'BULK']],
+      blmovem: [list, ['BLMOVEM', 'x', 'x', 'RIGHT', 'RIGHT', '0', 'EXACTLY', all, 'OBO']],
       lrem: [list, ['LREM', 'x', '0', members[1]!]],
       ltrim: [list, ['LTRIM', 'x', '1', '2']],
       sort: [list],
@@ -127,6 +135,9 @@ export function largeChanges(count: number): LargeChanges {
       zpopmax: [sorted, ['ZPOPMAX', 'x', String(count - 1)]],
       bzmpop: [sorted, ['BZMPOP', '0', '1', 'x', 'MAX', 'COUNT', String(count - 1)]],
       zmpop: [sorted, ['ZMPOP', '1', 'x', 'MIN', 'COUNT', String(count - 1)]],
+      zmove: [sorted, ['ZMOVE', 'x', 'y', 'BYSCORE', '-inf', 'inf'], ['DEL', 'y']],
+      bzmove: [sorted, ['BZMOVE', 'x', 'y', 'MAX', '0', 'COUNT', all], ['DEL', 'y']],
+      zmovemember: [sorted, ['ZMOVEMEMBER', 'x', 'y', 'MEMBERS', all, ...members], ['DEL', 'y']],
       zunionstore: [sorted],
       zinterstore: [['ZINTERSTORE', 'x', '2', 'sorted', 'others']],
       zdiffstore: [['ZDIFFSTORE', 'x', '2', 'sorted', 'others']],
@@ -169,6 +180,7 @@ export const smallChanges: readonly string[] = [
   'swapdb',
   'persist',
   'hpersist',
+  'spersist',
   'incr',
   'decr',
   'incrby',

@@ -2,15 +2,16 @@
  * Imports a Redis or Valkey RDB file by sending each key's serialized value in a RESTORE command.
  */
 import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
-import { dumpOf } from '../../statemachine/api/payloads.js';
+import { bitmapKind, dumpOf } from '../../statemachine/api/payloads.js';
 import { typeOfKind } from '../../statemachine/api/values.js';
 import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';
-import { nameOfKind } from '../rdb/value-shapes.js';
+import { nameOfKind, whyBitmapIsLeftOut } from '../rdb/value-shapes.js';
 import type { FileImport, ImportOptions } from './file-import.js';
 import type { KeySender } from './key-sender.js';
 
 /** Returns why a key can't be imported, or null if its type is supported. */
-export function whyLeftOut({ kind, module }: RdbKey): string | null {
+export function whyLeftOut({ kind, module, valueBytes }: RdbKey): string | null {
+  if (kind === bitmapKind) return whyBitmapIsLeftOut(valueBytes);
   if (typeOfKind(kind, module) !== null) return null;
   const what = module === null ? nameOfKind(kind) : `a value from the module ${module}`;
   return `is ${what}, which is not supported`;
@@ -48,7 +49,7 @@ export class RdbImport implements FileImport {
 
   private async takeKey(record: RdbKey): Promise<void> {
     const { options, sender } = this;
-    const { database, dueMs, key, kind, value } = record;
+    const { database, dueMs, isBlessed, key, kind, value } = record;
     const source = { line: ++this.line, key, database };
     const target = options.databaseOf(database);
     if (target === null || !options.isWanted(key)) return;
@@ -68,7 +69,7 @@ export class RdbImport implements FileImport {
     const replace = sender.keepsKnown ? [] : ['REPLACE'];
     // Cap the expiry time. As a double, Redis's maximum rounds up to a time that RESTORE rejects.
     const due = String(Math.min(dueMs, FAR_DUE_MAX_MS));
-    await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace]);
+    await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace], { isBlessed });
   }
 
   /**

@@ -3,12 +3,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
-import { newestLevel } from '../../levels.js';
-import type { Word } from '../../resp/words.js';
-import { kindOfDump } from '../../statemachine/api/payloads.js';
+import { tooNewPhrase } from '../../client/refusal-texts.js';
+import type { Reply } from '../../resp/reply.js';
+import { bitmapKind, openDump } from '../../statemachine/api/payloads.js';
 import { typeOfDump } from '../../statemachine/api/values.js';
+import { blessedKeysIn, blessing, lacksKey } from '../rdb/blessings.js';
 import { shownKey } from '../rdb/shown-key.js';
-import { nameOfKind } from '../rdb/value-shapes.js';
+import { nameOfKind, whyBitmapIsLeftOut } from '../rdb/value-shapes.js';
 import type { Changes, DatabaseChanges, Scope } from '../source/changes.js';
 import {
   type FoundState,
@@ -160,12 +161,8 @@ export class KeyCopier {
     large.forget(database, name);
     if (state === 'elsewhere') return;
     const key = Buffer.from(name, 'latin1');
-    const command: readonly Word[] =
-      state === null
-        ? ['DEL', key]
-        : ['RESTORE', key, state.due, state.payload, 'ABSTTL', 'REPLACE'];
     for (;;) {
-      const reply = await writer.write(command);
+      const reply = await (state === null ? writer.write(['DEL', key]) : this.restore(key, state));
       if (!(reply instanceof Error)) {
         large.copied(database, name, state);
         return verdict.resolve(keyIn(database, name));
@@ -178,6 +175,26 @@ export class KeyCopier {
       }
       onWarning(`the cluster refuses keys: ${reply.message}`);
       await sleep(pauseMs);
+    }
+  }
+
+  private async restore(key: Buffer, { due, payload, isBlessed }: KeyState): Promise<Reply> {
+    const { writer } = this.options;
+    const restoring = writer.write(['RESTORE', key, due, payload, 'ABSTTL', 'REPLACE']);
+    if (isBlessed === undefined) return restoring;
+    // RESTORE keeps the blessing of the key that it replaces, so that may have to be cleared.
+    const [reply, blessed] = await Promise.all([restoring, writer.write(blessing(key, isBlessed))]);
+    if (reply instanceof Error || !(blessed instanceof Error) || lacksKey(blessed)) return reply;
+    // A cluster that can't use BLESS yet has no blessing to clear.
+    return !isBlessed && blessed.message.includes(tooNewPhrase) ? reply : blessed;
+  }
+
+  /** Yields the names of the cluster's blessed keys. */
+  async *blessedNames(database: number): AsyncGenerator<string[], void, void> {
+    await this.select(database);
+    for (const shard of this.options.writer.shards) {
+      if (!blessedKeysIn(await shard.ask(['INFO', 'stats']))) continue;
+      yield* scan(([, cursor]) => shard.ask(['BLESS', 'SCAN', cursor!, 'NO-EVICT']), null);
     }
   }
 
@@ -230,8 +247,12 @@ export class KeyCopier {
 
 /** Explains a refusal. For an unsupported type, RESTORE would only say that the payload is bad. */
 function whyRefused(state: KeyState | null, { message }: Error): string {
-  if (state === null || typeOfDump(state.payload) !== null) return `was refused: ${message}`;
-  return `is ${nameOfKind(kindOfDump(state.payload, newestLevel()))}, which is not supported`;
+  const refused = `was refused: ${message}`;
+  if (state === null) return refused;
+  const value = openDump(state.payload);
+  if (value.kind === bitmapKind) return whyBitmapIsLeftOut(value.number()) ?? refused;
+  if (typeOfDump(state.payload) !== null) return refused;
+  return `is ${nameOfKind(value.kind)}, which is not supported`;
 }
 
 const lengthOf = (state: FoundState) =>

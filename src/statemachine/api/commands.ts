@@ -9,6 +9,7 @@ export {
   specByName,
 } from '../commands/client-commands.js';
 export { checkDatabase, outOfRange } from '../commands/database-argument.js';
+export { conditionAt, conditionKeysIn, conditionSpec } from '../commands/exec/conditions.js';
 export { angleOf, distanceBetween } from '../commands/geo/distances.js';
 export { distanceUnits } from '../commands/geo/geo-arguments.js';
 export { latitudeMax, longitudeMax, type Position } from '../commands/geo/geo-hash.js';
@@ -34,3 +35,4 @@ export {
 } from '../machine/logged-commands.js';
 export { fenceSpec } from '../parts/history/history-part.js';
 export { relayCommands, relayLapseSpec } from '../parts/relays/relay-commands.js';
+export { encodeFieldset, fieldsetAt } from '../values/fieldset-format.js';

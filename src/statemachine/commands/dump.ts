@@ -1,7 +1,7 @@
 /** Implements DUMP and RESTORE, which transfer a key's value as a payload in Redis's RDB format. */
 
 import { agreedLimits, FAR_DUE_MAX_MS } from '../../agreed-limits.js';
-import { firstLevel, Level, newestLevel } from '../../levels.js';
+import { Level, newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { growthMax } from '../bytes/lzf.js';
@@ -10,6 +10,7 @@ import { ABSENT } from '../keyspace/keyspace-view.js';
 import { deadlineAtWall } from '../keyspace/records/deadline.js';
 import { chargeIn, isTree } from '../keyspace/trees/collection.js';
 import { isDump, kindOfDump, openDump } from '../payloads/dump-format.js';
+import { bitmapKind } from '../payloads/roaring.js';
 import { largerThanMemory } from '../specs/apply-write.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 import { removeOrInvalidate } from '../specs/key-access.js';
@@ -24,7 +25,7 @@ import {
   writeSpec,
 } from '../specs/spec-helpers.js';
 import type { ValueType } from '../values/value-type.js';
-import { typeOfDump, typeOfValue } from './value-types.js';
+import { levelOfValue, typeOfDump, typeOfValue } from './value-types.js';
 
 const group = 'generic' as const;
 
@@ -82,9 +83,9 @@ const tooLong =
   'compressed strings: dump the value without compression, or copy its members with ' +
   'other commands';
 
-const unsupported =
-  'ERR Bad data format: values of this type are not supported, such as modules and sets ' +
-  'whose members expire';
+const unsupported = (level: number) =>
+  'ERR Bad data format: values of this type are not supported, such as modules and ' +
+  (level < Level.memberTtls ? 'sets whose members expire' : 'arrays');
 
 /** Checks for errors in the same order as Redis: first the key, then the TTL, then the payload. */
 function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
@@ -107,7 +108,8 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
   if (reader.isTooLong) return reply.error(keyspace.budget.noteLimit(tooLong));
-  if (type === null && context.level >= Level.valkeyPayloads) return reply.error(unsupported);
+  if (type === null && context.level >= Level.valkeyPayloads)
+    return reply.error(unsupported(context.level));
   if (type === null || value === null) return reply.error(reader.refusal ?? 'ERR Bad data format');
   // The length of a payload says little about the memory that its members take.
   const { maxmemory } = keyspace;
@@ -143,20 +145,22 @@ function knownType({ level }: ReadContext, payload: Uint8Array): ValueType | nul
 /** Returns the level that all members need to restore the same value from a payload. */
 function levelOfDump(payload: Uint8Array): number {
   const isRevised = kindOfDump(payload, newestLevel()) !== payload[0];
-  return isRevised ? Level.valkeyPayloads : (typeOfDump(payload)?.level ?? firstLevel);
+  return isRevised ? Level.valkeyPayloads : levelOfValue(payload);
 }
 
 /**
  * Returns the length of the value in a payload. It only measures trees if `ofTrees` is true, and
  * otherwise only strings. It returns 0 for other values and for a damaged payload, such as one that
- * claims to expand by more than the highest possible compression ratio.
+ * claims to expand by more than the highest possible compression ratio. A sparse bitmap has no such
+ * ratio.
  */
 function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): number {
   const payload = args.view(3);
   const type = knownType(context, payload);
   if (type === null || isTree(type.code) !== ofTrees) return 0;
   const bytes = type.restoredBytes(openDump(payload, undefined, context.level));
-  return bytes > payload.length * growthMax ? 0 : bytes;
+  const bytesMax = payload[0] === bitmapKind ? stringBytesMax : payload.length * growthMax;
+  return bytes > bytesMax ? 0 : bytes;
 }
 
 function unpackedGrowth(context: ReadContext, args: Args): number {

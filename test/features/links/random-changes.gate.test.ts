@@ -65,6 +65,8 @@ const changes: Readonly<Record<string, readonly (() => (string | number)[])[]>> 
     () => ['SADD', ...members(300)],
     () => ['SREM', ...members(20)],
     () => ['SPOP', 1 + below(3)],
+    () => ['SADDEX', 'PX', 10_000_000 + below(1000), 'MEMBERS', 2, member(), member()],
+    () => ['SPEXPIRE', 10_000_000 + below(1000), 'MEMBERS', 1, member()],
   ],
   z: [
     () => ['ZADD', ...members(300).flatMap((each) => [below(1000) / 8, each])],
@@ -107,6 +109,16 @@ const changes: Readonly<Record<string, readonly (() => (string | number)[])[]>> 
 };
 const keyCount = 5;
 
+/** Returns a move between the keys, or another write if the type has none. */
+function newerCommand(type: string, key: string, other: string): [string, ...(string | number)[]] {
+  const count = 1 + below(200);
+  if (type === 'l') return ['LMOVEM', key, other, 'LEFT', 'RIGHT', 'COUNT', count, 'BULK'];
+  if (type === 'h') return ['HIMPORT', 'SET', key, 'pair', count, member()];
+  if (type !== 'z') return ['PERSIST', key];
+  if (below(2) === 0) return ['ZMOVE', key, other, 'MAX', 'COUNT', count];
+  return ['ZMOVEMEMBER', key, other, 'MEMBERS', 2, member(), member()];
+}
+
 function command(types: string): [string, ...(string | number)[]] {
   const type = types[below(types.length)]!;
   const key = `k:${type}${below(keyCount)}`;
@@ -122,6 +134,11 @@ function command(types: string): [string, ...(string | number)[]] {
       return ['RENAMENX', key, other];
     case 4:
       return ['COPY', key, other, 'REPLACE'];
+    case 5:
+      return ['BLESS', draw.of(['SET', 'CLEAR']), key, 'NO-EVICT'];
+    case 6:
+    case 7:
+      return newerCommand(type, key, other);
     default: {
       const [name, ...words] = changes[type]![below(changes[type]!.length)]!();
       return [String(name), key, ...words];
@@ -153,6 +170,7 @@ it.each(
   ]),
 )('bring equal keys of the types %s', async (types, rounds) => {
   await there.flushdb();
+  await there.call('HIMPORT', 'PREPARE', 'pair', 'one', 'two');
   random.seed(5);
   for (let round = 0; round < byTier({ quick: 5, usual: rounds, full: 300 }); round++) {
     const some = Array.from({ length: 1 + below(40) }, () => command(types));
@@ -172,6 +190,34 @@ it.each(
     // The digest does not contain the expiry, which may arrive later.
     await eventually(() => due(here), await due(there));
   }
+});
+
+it("bring blessings and members' TTLs, and take them away, without the whole set", async () => {
+  const all = Array.from({ length: 20_000 }, (_, at) => `m${at}`);
+  await there.sadd('k:set', ...all);
+  const facts = async (client: Redis) => [
+    await client.call('SPEXPIRETIME', 'k:set', 'MEMBERS', 2, 'm1', 'm2'),
+    await client
+      .call('BLESS', 'SCAN', 0, 'NO-EVICT')
+      .then(String)
+      .then((keys) => keys.includes('k:set')),
+  ];
+  await eventually(() => facts(here), [[-1, -1], false]);
+  const sentBytes = async () => Number(/total_net_output_bytes:(\d+)/.exec(await there.info())![1]);
+  const before = await sentBytes();
+  await there.call('SPEXPIREAT', 'k:set', 4e12, 'MEMBERS', 2, 'm1', 'm2');
+  await there.call('BLESS', 'SET', 'k:set', 'NO-EVICT');
+  await eventually(() => facts(here), [[4e12, 4e12], true]);
+  await there
+    .multi()
+    .call('SPERSIST', 'k:set', 'MEMBERS', 1, 'm1')
+    .srem('k:set', 'm2')
+    .sadd('k:set', 'm2')
+    .exec();
+  await there.call('BLESS', 'CLEAR', 'k:set', 'NO-EVICT');
+  await eventually(() => facts(here), [[-1, -1], false]);
+  expect((await sentBytes()) - before).toBeLessThan(50_000);
+  await there.del('k:set');
 });
 
 it('bring only the changed values of a document', async () => {

@@ -241,6 +241,9 @@ const texts: readonly ((draw: Draw) => string)[] = [
       `${' big:small'.repeat(count)}`
     );
   },
+  (d) => `${d.of(['SUNIONCARD', 'SDIFFCARD'])} 2 big:set big:wide`,
+  (d) => `LMOVEM big:list big:list LEFT RIGHT COUNT ${1 + d.upTo(100_000_000)} BULK`,
+  (d) => `ZMOVE big:zset out MAX COUNT ${1 + d.upTo(100_000_000)}`,
   (d) => `SRANDMEMBER ${d.of(['big:wide', 'big:set'])} -${d.upTo(100_000)}`,
   (d) => `HRANDFIELD big:hash -${d.upTo(100_000)} WITHVALUES`,
   (d) =>

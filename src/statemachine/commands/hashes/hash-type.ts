@@ -9,7 +9,8 @@ import { dumpOfMembers, entriesIn } from '../../values/json-members.js';
 import { changesOf } from '../../values/member-commands.js';
 import { newTree } from '../../values/tree-access.js';
 import type { JsonForm, MemberCommands, ValueType, Words } from '../../values/value-type.js';
-import { fieldExpiry } from './field-expiry.js';
+import { hashFields } from './expiring-type.js';
+import { expiryCommandsOf } from './field-expiry.js';
 import {
   dumpHash,
   fieldBytes,
@@ -18,6 +19,7 @@ import {
   payloadForValkey,
   readFields,
   restoreFields,
+  templateKinds,
 } from './hash-payload.js';
 import { hashReads } from './hash-reads.js';
 import { Encoding, HashStrings, hashCode } from './hash-values.js';
@@ -88,7 +90,7 @@ export const hashType: ValueType = {
   code: hashCode,
   name: 'hash',
   level: Level.hashes,
-  commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
+  commands: [...hashWrites, ...hashReads, ...expiryCommandsOf(hashFields), ...valuesWithExpiry],
   isQueue: false,
   shiftTimes: shiftFieldDeadline,
   openMembers: (keyspace, record) => {
@@ -102,7 +104,8 @@ export const hashType: ValueType = {
   dump: (keyspace: StreamedView, record: number, reply: ReplySink) =>
     dumpHash(keyspace, open(keyspace, record), reply),
   dumpForValkey: (payload) => (isTimed(payload) ? payloadForValkey(payload) : null),
-  dumpKinds: Object.values(Kind),
+  dumpKinds: [...Object.values(Kind), ...templateKinds],
+  kindLevels: Object.fromEntries(templateKinds.map((kind) => [kind, Level.movesWhenFull])),
   restore: (payload, keyspace) =>
     newTree(keyspace, keyspace.collection(HashItems), (hash) =>
       restoreFields(hash, payload, keyspace),

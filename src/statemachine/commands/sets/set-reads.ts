@@ -3,19 +3,19 @@
 import { Level } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { parseInt64 } from '../../bytes/numbers.js';
-import { SetEncoding, type SetItems } from '../../keyspace/trees/set-items.js';
+import type { SetItems } from '../../keyspace/trees/set-items.js';
 import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
 import { replyLimited } from '../../specs/reply-limit.js';
 import { allKeys, oneKey, readSpec, syntaxError, withKeyUses } from '../../specs/spec-helpers.js';
 import { replyItem, replyItems } from '../../values/item-replies.js';
-import { randomWanted, replyRandom } from '../../values/random-members.js';
+import { LivePositions, randomWanted, replyRandom } from '../../values/random-members.js';
 import { sendLong } from '../../values/streamed-replies.js';
 import { replyScan } from '../../values/tree-scan.js';
 import { HashStrings } from '../hashes/hash-values.js';
-import { MergedCount, MergedMembers } from './merged-replies.js';
+import { MergedMembers } from './merged-replies.js';
 import type { Operation } from './operands.js';
 import { areLarge, resultOf, visitResult } from './set-algebra.js';
+import { setCounts } from './set-counts.js';
 import { SetMerge } from './set-merge.js';
 import { findSets, openSet } from './set-values.js';
 
@@ -34,13 +34,14 @@ function has(set: SetItems | null, args: Args, index: number): boolean {
 function smembers(context: ReadContext, args: Args, reply: ReplySink): void {
   const set = openSet(context, args, reply);
   if (set === undefined) return;
-  reply.set(set?.count ?? 0);
-  if (set !== null) replyItems(context.keyspace, set.tree, members(set), reply);
+  if (set === null) return reply.set(0);
+  reply.set(set.liveCount);
+  replyItems(context.keyspace, set.tree, members(set), reply, { from: 0, count: set.count });
 }
 
 function scard(context: ReadContext, args: Args, reply: ReplySink): void {
   const set = openSet(context, args, reply);
-  if (set !== undefined) reply.integer(set?.count ?? 0);
+  if (set !== undefined) reply.integer(set?.liveCount ?? 0);
 }
 
 function sismember(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -64,17 +65,23 @@ function srandmember(context: ReadContext, args: Args, reply: ReplySink): void {
   if (wanted !== null) {
     if (set === null) reply.array(0);
     else replyRandom(context, set, wanted, members(set), reply);
-  } else if (set === null) reply.nil();
+  } else if (set === null || set.liveCount === 0) reply.nil();
   else {
-    set.at(context.random() % set.count);
-    replyItem(context.keyspace, set.tree, members(set), reply);
+    const strings = members(set);
+    const { isExpired } = strings;
+    set.at(
+      isExpired
+        ? new LivePositions(context, set, isExpired).random()
+        : context.random() % set.count,
+    );
+    replyItem(context.keyspace, set.tree, strings, reply);
   }
 }
 
 function sscan(context: ReadContext, args: Args, reply: ReplySink): void {
   replyScan(context, args, reply, () => {
     const set = openSet(context, args, reply);
-    const isCompact = set?.encoding !== SetEncoding.hashtable;
+    const isCompact = !set?.isHashtable;
     return set && { items: set, tree: set.tree, strings: members(set), isCompact };
   });
 }
@@ -106,39 +113,6 @@ function combine(operation: Operation): ReadSpec['read'] {
       });
     });
   };
-}
-
-/** Returns the limit of SINTERCARD, where 0 means none, or an error text. */
-function cardLimit(args: Args, numberOfKeys: number): number | string {
-  let limit = 0;
-  for (let at = 2 + numberOfKeys; at < args.count; at += 2) {
-    if (!args.is(at, 'LIMIT') || at + 1 >= args.count) return syntaxError;
-    const parsed = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
-    if (parsed === null || parsed < 0) return "ERR LIMIT can't be negative";
-    limit = Number(parsed);
-  }
-  return limit;
-}
-
-function sintercard(context: ReadContext, args: Args, reply: ReplySink): void {
-  const numberOfKeys = parseInt64(args.bytes, args.start(1), args.end(1));
-  if (numberOfKeys === null || numberOfKeys < 1) {
-    return reply.error('ERR numkeys should be greater than 0');
-  }
-  if (numberOfKeys > args.count - 2) {
-    return reply.error("ERR Number of keys can't be greater than number of args");
-  }
-  const limit = cardLimit(args, Number(numberOfKeys));
-  if (typeof limit === 'string') return reply.error(limit);
-  const sets = findSets(context, args, 2, 2 + Number(numberOfKeys), reply, 'inter');
-  if (sets === null) return;
-  if (areLarge('inter', sets)) {
-    const merge = new SetMerge(context.keyspace, 'inter', sets, { isHeld: true });
-    return sendLong(new MergedCount(merge, limit), reply);
-  }
-  let count = 0;
-  visitResult(context.keyspace, 'inter', sets, () => ++count !== limit);
-  reply.integer(count);
 }
 
 export const setReads: readonly ReadSpec[] = [
@@ -205,19 +179,5 @@ export const setReads: readonly ReadSpec[] = [
       combine(operation),
     ),
   ),
-  readSpec(
-    239,
-    'sintercard',
-    -3,
-    {
-      ...slow,
-      keys: { first: 2, last: -1, step: 1, countAt: 1 },
-      flags: ['movablekeys'],
-      since: '7.0.0',
-      complexity: 'O(N*M)',
-      summary: 'Counts the members that all sets share.',
-      syntax: 'numkeys key [key ...] [LIMIT limit]',
-    },
-    sintercard,
-  ),
+  ...setCounts,
 ];
