@@ -58,8 +58,8 @@ export class Selector {
   readonly keys = new KeyPatterns();
   readonly channels = new ChannelPatterns();
 
-  constructor(commands: AclCommands) {
-    this.commands = new CommandRules(commands);
+  constructor(private readonly known: AclCommands) {
+    this.commands = new CommandRules(known);
   }
 
   get allowsAll(): boolean {
@@ -115,7 +115,13 @@ export class Selector {
   }
 
   private allowsCommand(spec: SpecBase, args: Args): boolean {
+    // Users lose SCAN to hide other users' key names, which BLESS SCAN would reveal too.
+    if (spec.container === 'bless' && spec.name === 'scan' && !this.mayListKeys) return false;
     return this.commands.allows(spec, () => (args.count > 1 ? args.text(1) : null));
+  }
+
+  private get mayListKeys(): boolean {
+    return this.keys.allowsReadingAll || this.commands.allows(this.known.find('scan')!, () => null);
   }
 
   private checkKeys(spec: SpecBase, args: Args): Denial | null {

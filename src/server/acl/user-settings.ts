@@ -30,6 +30,9 @@ const unmarkedLevelMax = 5;
 const newerNames: ReadonlySet<string> = new Set([
   ...['json', 'bloom', ...lackingCategories].map((category) => `@${category}`),
   ...keyspaceSpecs.filter(({ level = 0 }) => level > unmarkedLevelMax).map(fullName),
+  // These also cover their subcommands.
+  'bless',
+  'himport',
   ...lackingCommands.keys(),
 ]);
 

@@ -101,7 +101,10 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['hlen', 'Does not count expired fields. Redis counts them until they are removed.'],
   ['scard srem', 'Does not count expired members. Redis counts them until they are removed.'],
   ['bless|set', "Blessed keys don't get Redis's extra 25% of memory."],
-  ['bless|scan', 'Passes over all keys, so it may return many empty pages.'],
+  [
+    'bless|scan',
+    'May return many empty pages. The user must also be allowed to run `SCAN`, or to read all keys.',
+  ],
   [
     'hsetex hgetex hexpire hpexpire hexpireat hpexpireat',
     'Options may also come after the fields.',

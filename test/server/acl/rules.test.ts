@@ -10,6 +10,8 @@ import {
   storedUser,
   userNameOf,
 } from '../../../src/server/acl/user-settings.js';
+import { hashImportCommand } from '../../../src/server/commands/hash-import.js';
+import { objectCommands } from '../../../src/server/commands/object.js';
 import { container, local } from '../../../src/server/local-spec.js';
 import { keyspaceSpecs } from '../../../src/statemachine/commands/client-commands.js';
 import { argsOf } from '../../statemachine/words.js';
@@ -17,6 +19,8 @@ import { argsOf } from '../../statemachine/words.js';
 const plain = (name: string, arity: number) => local(name, arity, { summary: '' }, () => {});
 const commands = new AclCommands([
   ...keyspaceSpecs,
+  ...objectCommands(),
+  hashImportCommand,
   plain('select', 2),
   container('config', { summary: '', acl: ['admin', 'slow', 'dangerous'] }, [
     plain('get', -3),
@@ -171,6 +175,29 @@ describe('rules for commands of Redis that do not exist here', () => {
       '(%R~a resetchannels -@all +@hash +unwatch|-hset +get)',
     ]);
   });
+});
+
+it.each([
+  ['-bless', '+unwatch|!-bless'],
+  ['+bless|get', '+unwatch|!+bless:get'],
+  ['+himport', '+unwatch|!+himport'],
+  ['-himport|set', '+unwatch|!-himport:set'],
+  ['-saddex', '+unwatch|!-saddex'],
+  ['+zmove', '+unwatch|!+zmove'],
+])('%s is stored in a form that 0.15.0 keeps', (rule, form) => {
+  const stored = storedRules(userOf(rule));
+  expect(stored.split('\t').at(-1)).toBe(form);
+  expect(storedUser('u', stored, commands).rules.at(-1)).toBe(rule);
+});
+
+it.each([
+  ['~app:* +@all -keys -scan -randomkey', 'command'],
+  ['~app:* +@read -keys -scan -randomkey', 'command'],
+  ['~app:* +@all', null],
+  ['~app:* +scan', 'command'],
+  ['%R~* +bless|scan', null],
+])("BLESS SCAN doesn't reveal names that are hidden from a user with %s", (rules, reason) => {
+  expect(denied(userOf(rules), 'bless scan 0 NO-EVICT')).toBe(reason);
 });
 
 describe('faults', () => {
