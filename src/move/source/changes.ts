@@ -137,7 +137,7 @@ export class Changes {
     else {
       for (const key of new Set(keys)) {
         const steps = this.stepsOf(database, key);
-        steps?.push(...commandsFor(name, args, key).map((words) => ({ offset, words })));
+        steps?.push(...commandsFor(name, args, key, this.keys).map((words) => ({ offset, words })));
         if (steps !== undefined) this.stepBytes += args.byteLength + stepOverheadBytes * args.count;
       }
     }

@@ -52,6 +52,11 @@ export class CommandKeys {
     for (const command of listOf(commands)) this.add(listOf(command));
   }
 
+  /** Whether set members can expire at the source. */
+  get hasMemberTtls(): boolean {
+    return this.rules.has('spexpireat');
+  }
+
   private add(command: readonly Reply[]): void {
     const [name, , flags, first, last, step] = command;
     this.rules.set(String(name).toLowerCase(), {

@@ -24,9 +24,17 @@ export interface Step {
 
 /**
  * Returns the commands that reproduce this command's effect on `key`, with null for one that can't
- * be replayed. `name` must be in lower case, and `key` a latin1 string.
+ * be replayed. `name` must be in lower case, and `key` a latin1 string. `hasMemberTtls` says
+ * whether set members can expire at the source.
  */
-export function commandsFor(name: string, args: Args, key: string): readonly Step['words'][] {
+export function commandsFor(
+  name: string,
+  args: Args,
+  key: string,
+  { hasMemberTtls = false } = {},
+): readonly Step['words'][] {
+  // SMOVE also replaces the member's TTL in the destination, and the stream doesn't say with what.
+  if (name === 'smove' && hasMemberTtls && args.text(1) !== key) return [null];
   const producerAt = name === 'xadd' ? optionIn(args, ['IDMP', 'IDMPAUTO']) : -1;
   const words = wordsFor(name, args, key);
   if (producerAt < 0) return [words];

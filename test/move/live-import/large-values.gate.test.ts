@@ -10,7 +10,12 @@ import { pass, startNode } from '../../harness/scenario/index.js';
 const scope = { databases: [0], databaseOf: (database: number) => database, isWanted: () => true };
 
 /** The key `k` is created by this command, and counts as a large value at these offsets. */
-async function following(create: string, offsets: Offsets = [0, 0], isValkey = false) {
+async function following(
+  create: string,
+  offsets: Offsets = [0, 0],
+  isValkey = false,
+  keys = new CommandKeys([]),
+) {
   const node = await startNode();
   await node.command(...create.split(' '));
   const large = new LargeValues(
@@ -23,7 +28,7 @@ async function following(create: string, offsets: Offsets = [0, 0], isValkey = f
   /** Each command takes ten bytes of the stream. */
   const repeat = (...lines: string[]) => {
     const position = { id: '', offset, database: 0 };
-    const changes = new Changes(position, new CommandKeys([]), scope, () => {}, large.has);
+    const changes = new Changes(position, keys, scope, () => {}, large.has);
     for (const line of lines) {
       offset += 10;
       changes.take(commandOf(...line.split(' ')), offset);
@@ -38,6 +43,14 @@ it('skips the changes that the copy has, also those that cannot be repeated', as
   expect(await repeat('DEL k', 'RPUSH k a b', 'RPUSH k c', 'LMOVE k other LEFT LEFT')).toBe(true);
   expect(await node.command('LRANGE', 'k', 0, -1)).toEqual(['b', 'c']);
   expect(await node.command('KEYS', '*')).toEqual(['k']);
+});
+
+it('copies the destination of SMOVE if the member may have brought a TTL', async () => {
+  const withoutTtls = await following('SADD k a');
+  expect(await withoutTtls.repeat('SMOVE other k b')).toBe(true);
+  const keys = new CommandKeys([['spexpireat', '-6', ['write'], '1', '1', '1']]);
+  const { repeat } = await following('SADD k a b', [0, 0], false, keys);
+  expect([await repeat('SMOVE k other a'), await repeat('SMOVE other k a')]).toEqual([true, false]);
 });
 
 it('copies if a change was made while the value was read', async () => {
