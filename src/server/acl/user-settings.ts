@@ -6,6 +6,8 @@
  * A rule for one of `laterCommands` is stored as an argument of UNWATCH, which takes none: "-eval"
  * becomes "+unwatch|-eval". A release that doesn't know the command keeps that rule when it changes
  * the user, and the rule allows nothing there. Newer names also get a "!" mark: "+unwatch|!-@json".
+ * A release drops a rule that it can decode but doesn't know, along with its whole selector. So each
+ * release that adds names gives them one more mark than the previous release can remove.
  * Shards compare the stored text, so a rule's form must never change.
  */
 
@@ -21,20 +23,31 @@ export { userPrefix };
 
 const separator = '\t';
 const escapePrefix = '+unwatch|';
-const newerMark = '!';
 
-/** The commands of higher levels are stored with `newerMark`. */
-const unmarkedLevelMax = 5;
+const commandsAbove = (levelMax: number) =>
+  keyspaceSpecs.filter(({ level = 0 }) => level > levelMax).map(fullName);
 
-/** The commands and categories that are stored with `newerMark`. */
-const newerNames: ReadonlySet<string> = new Set([
-  ...['json', 'bloom', ...lackingCategories].map((category) => `@${category}`),
-  ...keyspaceSpecs.filter(({ level = 0 }) => level > unmarkedLevelMax).map(fullName),
-  // These also cover their subcommands.
-  'bless',
-  'himport',
-  ...lackingCommands.keys(),
-]);
+/**
+ * The commands and categories that are stored with each mark, newest first. A command's name also
+ * covers its subcommands.
+ */
+const markedNames: readonly (readonly [mark: string, names: ReadonlySet<string>])[] = [
+  [
+    '!!',
+    new Set([
+      ...commandsAbove(15),
+      ...'bless himport backup bitconvert bitrangeintarray bitroarop'.split(' '),
+    ]),
+  ],
+  [
+    '!',
+    new Set([
+      ...['json', 'bloom', ...lackingCategories].map((category) => `@${category}`),
+      ...commandsAbove(5),
+      ...lackingCommands.keys(),
+    ]),
+  ],
+];
 
 export function settingOf(userName: string): string {
   return userPrefix + userName.replace(/[%=]/g, (char) => (char === '%' ? '%25' : '%3d'));
@@ -81,14 +94,14 @@ function eachWord(rule: string, change: (word: string) => string): string {
  */
 function escaped(word: string): string {
   const names = /^[+-](([^|]*).*)$/.exec(word)?.slice(1) ?? [];
-  const mark = names.some((name) => newerNames.has(name)) ? newerMark : '';
+  const [mark = ''] = markedNames.find(([, all]) => names.some((name) => all.has(name))) ?? [];
   const isEscaped = mark !== '' || names.some((name) => laterCommands.has(name));
   return isEscaped ? escapePrefix + mark + word.replace('|', ':') : word;
 }
 
 function unescaped(word: string): string {
   if (!word.startsWith(escapePrefix)) return word;
-  const rule = word.slice(escapePrefix.length + (word[escapePrefix.length] === newerMark ? 1 : 0));
+  const rule = word.slice(escapePrefix.length).replace(/^!{1,2}/, '');
   return /^[+-]/.test(rule) ? rule.replace(':', '|') : word;
 }
 

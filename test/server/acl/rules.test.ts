@@ -178,12 +178,15 @@ describe('rules for commands of Redis that do not exist here', () => {
 });
 
 it.each([
-  ['-bless', '+unwatch|!-bless'],
-  ['+bless|get', '+unwatch|!+bless:get'],
-  ['+himport', '+unwatch|!+himport'],
-  ['-himport|set', '+unwatch|!-himport:set'],
-  ['-saddex', '+unwatch|!-saddex'],
-  ['+zmove', '+unwatch|!+zmove'],
+  ['-bless', '+unwatch|!!-bless'],
+  ['+bless|get', '+unwatch|!!+bless:get'],
+  ['+himport', '+unwatch|!!+himport'],
+  ['-himport|set', '+unwatch|!!-himport:set'],
+  ['-saddex', '+unwatch|!!-saddex'],
+  ['+zmove', '+unwatch|!!+zmove'],
+  ['-backup|start', '+unwatch|!!-backup:start'],
+  ['-bitconvert', '+unwatch|!!-bitconvert'],
+  ['-xnack', '+unwatch|!-xnack'],
 ])('%s is stored in a form that 0.15.0 keeps', (rule, form) => {
   const stored = storedRules(userOf(rule));
   expect(stored.split('\t').at(-1)).toBe(form);
