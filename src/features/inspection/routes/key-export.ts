@@ -112,6 +112,7 @@ class Lines {
     const isProtected = type === 'string' && keyspace.protection(record) === Protection.untilDue;
     const marks = {
       ...(isProtected && { noEvict: true }),
+      ...(keyspace.isBlessed(record) && { blessed: true }),
       ...(keyspace.isMarkedReloadable(record) && { reloadable: true }),
     };
     const row = { key, fields: { keyEncoding: 'percent', type, ttlMs, ...marks } };
@@ -247,6 +248,7 @@ export const exportRoutes: readonly Route<ScanParts>[] = [
     about:
       'All keys that match, as lines of JSON: `key`, percent-encoded as in a path, which ' +
       '`keyEncoding` says, `type`, `ttlMs`, `noEvict` if NOEVICT protects a string, ' +
+      '`blessed` if BLESS protects the key, ' +
       '`reloadable` if a string is marked as such, and the value as `value`, or as ' +
       '`base64` if it is long or not UTF-8. For types other than strings, `base64` is what DUMP ' +
       'returns, and the user needs permission for it. Keys are read one after the other, not ' +
