@@ -40,6 +40,23 @@ describe.each(waysToNode)('$way', ({ start }) => {
     expect((await node.http('GET', '/v1/export?match=plain')).body.toString()).not.toContain('rel');
   });
 
+  it('keeps blessings through an export and import', async () => {
+    await run('SET', 'plain', 'v');
+    await run('SET', 'lock', 'v', 'PX', '600000', 'NOEVICT');
+    await run('SADD', 'set', 'member');
+    for (const key of ['lock', 'set']) await run('BLESS', 'SET', key, 'NO-EVICT');
+    const exported = (await node.http('GET', '/v1/export')).body;
+    await run('FLUSHALL');
+    expect(await importFile(exported)).toMatchObject({ set: 3, refused: 0 });
+    const factsOf = async (key: string) =>
+      JSON.parse((await node.http('GET', `/v1/key-facts/${key}`)).body.toString());
+    expect(await Promise.all(['plain', 'lock', 'set'].map(factsOf))).toMatchObject([
+      { kept: null, isBlessed: false },
+      { kept: 'noevict', isBlessed: true },
+      { kept: 'blessed', isBlessed: true },
+    ]);
+  });
+
   it('protects keys that have noEvict, and refuses it where it has no effect', async () => {
     const csv = 'key,value,ttl,noEvict\nlock,a,60,TRUE\nplain,b,60,\nforever,c,,true\nodd,d,60,2\n';
     expect((await importFile(csv)).refusals).toMatchObject([

@@ -341,6 +341,16 @@ it('the key list shows when it was loaded, and can be refreshed', async () => {
   expect(await list.getByText('old', { exact: true }).count()).toBe(0);
 });
 
+it('a blessed key is blessed again when its deletion is undone', async () => {
+  await run('SET session mine');
+  await run('BLESS SET session NO-EVICT');
+  await show('keys?key=session');
+  await button('Delete key').click();
+  await undo('Deleted: session');
+  await note('The key was restored').waitFor();
+  expect(await protectionOf('session')).toBe('blessed');
+});
+
 describe('a NOEVICT key', () => {
   beforeEach(async () => {
     await run('SET lock mine EX 600 NOEVICT');

@@ -1,6 +1,7 @@
 /** Restores keys as they were before a change of this window, unless they were changed again. */
 import type { Outcome } from '../../data/api.js';
-import { isSame, keyTitle } from '../../data/bytes.js';
+import { bytesOfKey, isSame, keyTitle } from '../../data/bytes.js';
+import { sendWrite, wordOf } from '../../data/command.js';
 import { count, plural } from '../../data/format.js';
 import { type NoteAction, showNote } from '../../data/notes.js';
 import { currentRights } from '../../data/session.js';
@@ -81,9 +82,18 @@ async function restoreValue(change: KeyChange, restored: Undoable[]): Promise<Ou
   } else {
     const ttl = before.until === null ? '' : `px=${msLeft(before.until)}`;
     outcome = await replaceValue(at, now, before.bytes, ttl, before);
+    // An overwritten key keeps its blessing, but a deleted one has lost it.
+    if (outcome.kind === 'done' && now === null && before.isBlessed) await blessAgain(at);
     if (outcome.kind === 'done') restored.push(...(await recordWrite(at, now, before.bytes)));
   }
   return outcome.kind === 'not-done' && outcome.status === 412 ? refuse(changedAgain) : outcome;
+}
+
+async function blessAgain({ db, key }: KeyAt): Promise<void> {
+  const outcome = await sendWrite(db, ['BLESS', 'SET', wordOf(bytesOfKey(key)), 'NO-EVICT']);
+  if (outcome.kind === 'done') return;
+  const why = 'The key was restored, but it may be evicted until you run BLESS SET.';
+  showNote(outcome.kind, `Couldn't bless: ${keyTitle(key)}`, why);
 }
 
 const nameOf = (keys: readonly KeyAt[]) =>

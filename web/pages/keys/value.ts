@@ -27,6 +27,8 @@ export interface Marks {
   readonly isProtected?: boolean;
   /** True if a guarded fill or SET with RELOADABLE stored the value. */
   readonly isReloadable?: boolean;
+  /** True if BLESS protects the key. */
+  readonly isBlessed?: boolean;
 }
 
 /** Maximum number of bytes that are shown of a value. */
@@ -144,8 +146,13 @@ export function readFacts(
 /** Adds the marks, which are needed to recreate the key. Rejects if no node can tell now. */
 export async function withMarks(at: KeyAt, value: Value): Promise<Value> {
   try {
-    const { kept, isMarkedReloadable = false } = await readFacts(at);
-    return { ...value, isProtected: kept === 'noevict', isReloadable: isMarkedReloadable };
+    const { kept, isMarkedReloadable = false, isBlessed = false } = await readFacts(at);
+    return {
+      ...value,
+      isProtected: kept === 'noevict',
+      isReloadable: isMarkedReloadable,
+      isBlessed,
+    };
   } catch (error) {
     // The key has just been deleted, or the user may not see its details.
     if (error instanceof ResponseError && error.status < 500) return value;

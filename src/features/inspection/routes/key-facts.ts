@@ -71,6 +71,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   const kept = reasons[keyspace.protection(record)] ?? null;
   const isEvictable = keyspace.isEvictable(record);
   const isMarkedReloadable = keyspace.isMarkedReloadable(record);
+  const isBlessed = keyspace.isBlessed(record);
   const uses = keyspace.useCount(record);
   const name = key.toString('latin1');
   const [holders, waiting] = await Promise.all([
@@ -92,6 +93,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
     kept,
     isEvictable,
     isMarkedReloadable,
+    isBlessed,
     ...(state === null ? {} : { shard: ownShard(state).name }),
   };
   sendJson(response, 200, facts);

@@ -40,6 +40,8 @@ export interface KeyFacts extends KeyRow {
    * report this field.
    */
   readonly isMarkedReloadable?: boolean;
+  /** Whether BLESS protects the key. Nodes before 0.16.0 don't report this field. */
+  readonly isBlessed?: boolean;
   /** The name of the shard that holds the key. Absent if the cluster isn't a shard. */
   readonly shard?: string;
 }
