@@ -92,7 +92,7 @@ function scan({ keyspace, database, level }: ReadContext, args: Args, reply: Rep
 
 const subcommands: readonly KeyspaceSpec[] = [
   changeSpec(490, 'set', 'Protects a key from eviction.'),
-  changeSpec(491, 'clear', 'Takes back the protection that BLESS SET gave to a key.'),
+  changeSpec(491, 'clear', 'Removes the protection that BLESS SET gave a key.'),
   readSpec(
     492,
     'get',
