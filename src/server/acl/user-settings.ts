@@ -6,8 +6,8 @@
  * A rule for one of `laterCommands` is stored as an argument of UNWATCH, which takes none: "-eval"
  * becomes "+unwatch|-eval". A release that doesn't know the command keeps that rule when it changes
  * the user, and the rule allows nothing there. Newer names also get a "!" mark: "+unwatch|!-@json".
- * A release drops a rule that it can decode but doesn't know, along with its whole selector. So each
- * release that adds names gives them one more mark than the previous release can remove.
+ * A release drops a rule that it can decode but doesn't know, along with its whole selector. So
+ * each release that adds names gives them one more mark than the previous release can remove.
  * Shards compare the stored text, so a rule's form must never change.
  */
 

@@ -103,7 +103,7 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['bless|set', "Blessed keys don't get Redis's extra 25% of memory."],
   [
     'bless|scan',
-    'May return many empty pages. The user must also be allowed to run `SCAN`, or to read all keys.',
+    'May return many empty pages. The user also needs `SCAN`, or read access to all keys.',
   ],
   [
     'hsetex hgetex hexpire hpexpire hexpireat hpexpireat',
