@@ -65,7 +65,10 @@ export class UnappliedKeys {
     for (this.scanned = Math.max(this.scanned, appliedIndex); this.scanned < last; this.scanned++) {
       const entry = core.entryAt(this.scanned + 1);
       if (entry === null) return false;
-      if (entry.kind === 'command') this.note(entry);
+      if (entry.kind !== 'command') continue;
+      this.note(entry);
+      // Otherwise, the last entry would stay in memory, however large it is.
+      this.reader.close();
     }
     this.applied = appliedIndex;
     this.nextDueMs = keyspace.nextDeadlineMs() || Number.POSITIVE_INFINITY;
