@@ -9,7 +9,8 @@ import type { Clock } from '../../ports.js';
 import { encodeBackup } from '../../storage/backup-format.js';
 import { version } from '../../version.js';
 import { nodeLimits } from '../limits.js';
-import type { OpenSnapshot, Snapshotter } from './snapshotter.js';
+import type { Snapshotter } from './snapshotter.js';
+import type { OpenSnapshot } from './stored-snapshots.js';
 
 export interface BackedUpNode {
   readonly self: string;
