@@ -276,7 +276,8 @@ export class LogRunner {
     this.busyFollowers.tick(this.driver.core);
     this.driver.tick();
     this.pulse.tick();
-    group.tick();
+    parts.readiness.afterPause.tick();
+    parts.freshness.tick();
     parts.health.tick(this.driver.core);
     parts.health.space.tick(this.spaceUse);
     this.options.transfers.checkBacklog();
@@ -409,7 +410,7 @@ export class LogRunner {
       parts.sharedSettings.leadershipLost();
       this.recorder.leadershipLost();
     }
-    parts.group.roleChanged();
+    parts.readiness.afterPause.clear();
     parts.proposer.roleChanged(change);
     parts.consensus.roleChanged();
     parts.signal.changed();
@@ -472,12 +473,17 @@ export class LogRunner {
   private raiseLevel(): void {
     const { parts, level } = this.options;
     const due = level.due();
-    const { consensus, sharedSettings, group } = parts;
+    const { consensus, sharedSettings, readiness } = parts;
     // A new cluster's level has to follow its first settings, which writeFirstSettings() ensures.
     if (!consensus.isLeader || !parts.state.machine.settingsInitialised) return;
     if (due !== null) consensus.raiseLevel(due);
     // If the proposal below is lost, the next call repeats it.
-    if (level.isFormedTooHigh && group.hasAppliedSettings && !group.isHeld && sharedSettings.isIdle)
+    if (
+      level.isFormedTooHigh &&
+      readiness.hasAppliedSettings &&
+      !readiness.isHeld &&
+      sharedSettings.isIdle
+    )
       void sharedSettings.propose(level.formedSettings);
   }
 

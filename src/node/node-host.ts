@@ -386,7 +386,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.ticker.start();
     const core = () => this.driver?.core ?? null;
     const { queue, entryMemory } = this.parts;
-    this.endIdleChecks = releaseIdleBuffers(this.clock, core, [queue, entryMemory]);
+    this.endIdleChecks = releaseIdleBuffers(this.clock, core, [queue.forming, entryMemory]);
     this.hooks.logger.info(
       {
         version,

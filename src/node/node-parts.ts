@@ -20,10 +20,13 @@ import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
 import { type DetectedMemory, NodeMemory } from './memory/node-memory.js';
 import { backlogBytesMax } from './memory/plan.js';
+import { CurrentStatus } from './operations/current-status.js';
 import { Freshness } from './operations/freshness.js';
 import { Hooks } from './operations/hooks.js';
+import { LeaderReadiness } from './operations/leader-readiness.js';
 import { LeaseReads } from './operations/lease-reads.js';
 import { UncertainCounts } from './operations/lost-operations.js';
+import { MemoryRefusals } from './operations/memory-refusals.js';
 import { OperationQueue } from './operations/operation-queue.js';
 import { Proposer } from './operations/proposer.js';
 import { ReadExecutor } from './operations/read-executor.js';
@@ -31,7 +34,9 @@ import { ReadTime } from './operations/read-time.js';
 import { ReceivedBatches } from './operations/received-batches.js';
 import { ReplicatedGroup } from './operations/replicated-group.js';
 import { SentBatches } from './operations/sent-batches.js';
+import { SpaceAdmission } from './operations/space-admission.js';
 import { WaitingReads } from './operations/waiting-reads.js';
+import { WritePath } from './operations/write-path.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import { CurrentUsers } from './shared-settings/current-users.js';
 import { LastLeader } from './shared-settings/last-leader.js';
@@ -97,6 +102,9 @@ export class NodeParts {
   /** The batches that this node has forwarded to the leader. */
   readonly sent: SentBatches;
   readonly proposer: Proposer;
+  readonly readiness: LeaderReadiness;
+  readonly status: CurrentStatus;
+  readonly writes: WritePath;
   readonly group: ReplicatedGroup;
   /** The batches that followers have forwarded to this node. */
   readonly received: ReceivedBatches;
@@ -146,6 +154,20 @@ export class NodeParts {
     state.onReplaced(() => this.sent.stateReplaced());
     this.reads = this.makeReads();
     this.proposer = this.makeProposer();
+    const { signal, holds, users, proposer, pauseMsMax, freshness } = this;
+    const leader = new LeaderReadiness({
+      clock,
+      state,
+      consensus,
+      signal,
+      holds,
+      users,
+      proposer,
+      pauseMsMax,
+    });
+    this.readiness = leader;
+    this.status = new CurrentStatus({ state, consensus, health, freshness, leader });
+    this.writes = this.makeWrites();
     this.group = this.makeGroup();
     this.received = this.makeReceived();
     this.signal.watch(() => this.received.resume());
@@ -157,8 +179,8 @@ export class NodeParts {
 
   /** True if ticks can be skipped, because no client is waiting and the settings are current. */
   get canSkipTicks(): boolean {
-    const { queue, received, group, sharedSettings } = this;
-    const isIdle = queue.isEmpty && received.isIdle && !group.isHeld && sharedSettings.isIdle;
+    const { queue, received, readiness, sharedSettings } = this;
+    const isIdle = queue.isEmpty && received.isIdle && !readiness.isHeld && sharedSettings.isIdle;
     return isIdle && sharedSettings.settingsKnown === 'current';
   }
 
@@ -166,6 +188,10 @@ export class NodeParts {
   get lags(): boolean {
     const timeoutMs = this.options.settings.number('election-timeout-ms');
     return this.consensus.leader !== null && !this.freshness.isKeepingUp(timeoutMs);
+  }
+
+  private get pauseMsMax(): number {
+    return this.options.settings.number('election-timeout-ms') / 2;
   }
 
   private get backlogBytesMax(): number {
@@ -220,7 +246,7 @@ export class NodeParts {
       send,
       memory: this.entryMemory,
       isConnected: (node) => view.isConnected(node),
-      mayLog: () => this.group.hasAppliedSettings && !holds.isActive,
+      mayLog: () => this.readiness.hasAppliedSettings && !holds.isActive,
       backlogBytesMax: () => this.backlogBytesMax,
       timeoutTicks: this.ticksOf(operationTimeoutElections, 'election-timeout-ms'),
     });
@@ -259,36 +285,40 @@ export class NodeParts {
     });
   }
 
-  private makeGroup(): ReplicatedGroup {
+  private makeWrites(): WritePath {
     const { clock, settings, view, level } = this.options;
-    const { state, consensus, signal, holds, hooks, freshness, users } = this;
-    const { executor, queue, reads, proposer, sent } = this;
-    return new ReplicatedGroup({
-      sent,
-      clock,
-      settings,
-      view,
-      level,
-      leaseReads: this.leaseReads,
-      health: this.health,
-      commandMemory: this.entryMemory,
+    const { state, consensus, signal, hooks, status, proposer } = this;
+    const catchUp = () => this.group.catchUp();
+    return new WritePath({
       state,
       consensus,
-      signal,
-      holds,
+      view,
+      level,
       hooks,
-      freshness,
-      users,
-      executor,
-      queue,
-      reads,
+      status,
       proposer,
+      space: new SpaceAdmission({ state, consensus, space: this.health.space }),
+      memoryRefusals: new MemoryRefusals({ clock, group: { catchUp }, signal }),
+      readBatch: this.reads.readBatch,
+      followerWrites: settings.watch('follower-writes'),
+    });
+  }
+
+  private makeGroup(): ReplicatedGroup {
+    const { settings, view, level } = this.options;
+    const { state, consensus, signal, hooks, freshness, users, leaseReads, health } = this;
+    const { executor, queue, reads, writes, status, proposer, sent, pauseMsMax } = this;
+    return new ReplicatedGroup({
+      ...{ settings, view, level, state, consensus, signal, hooks, freshness, users, leaseReads },
+      ...{ health, executor, queue, reads, writes, status, proposer, sent, pauseMsMax },
+      afterPause: this.readiness.afterPause,
+      commandMemory: this.entryMemory,
     });
   }
 
   private makeReceived(): ReceivedBatches {
     const { clock, level, sendApplication: send } = this.options;
-    const { consensus, proposer, group, state, users } = this;
+    const { consensus, proposer, group, writes, readiness, state, users } = this;
     return new ReceivedBatches({
       clock,
       level,
@@ -296,6 +326,7 @@ export class NodeParts {
       consensus,
       proposer,
       group,
+      writes,
       state,
       users,
       // Followers' batches wait instead of being refused while a new leader is still applying
@@ -303,13 +334,13 @@ export class NodeParts {
       // also wait out a brief gate, which is a feature's short pause of writes, and a passing
       // shortage of disk space.
       isHeld: () =>
-        group.isHeld ||
+        readiness.isHeld ||
         (group.isLeader &&
-          (!group.hasAppliedSettings ||
+          (!readiness.hasAppliedSettings ||
             group.hooks.hasBriefGate ||
-            group.spaceAdmission.delaysBatches)),
+            writes.spaceAdmission.delaysBatches)),
       backlogBytesMax: () => this.backlogBytesMax,
-      refusal: () => group.batchRefusal,
+      refusal: () => writes.batchRefusal,
     });
   }
 

@@ -6,7 +6,7 @@
 import type { SettingPairs } from '../../group/group.js';
 import { commandLimits } from '../../group/shared-values.js';
 import type { Consensus } from '../consensus/consensus.js';
-import type { ReplicatedGroup } from '../operations/replicated-group.js';
+import type { LeaderReadiness } from '../operations/leader-readiness.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import { detectsSetting, dueSettings, hardLimitsSetting, withHardLimit } from './cluster-memory.js';
 import type { NodeMemory } from './node-memory.js';
@@ -17,7 +17,7 @@ export interface CapacityRecorderOptions {
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
   /** Returns the values that this node has for the shared settings. */
   readonly ownSettings: () => SettingPairs;
-  readonly group: Pick<ReplicatedGroup, 'hasAppliedSettings' | 'isHeld'>;
+  readonly readiness: Pick<LeaderReadiness, 'hasAppliedSettings' | 'isHeld'>;
 }
 
 export class CapacityRecorder {
@@ -38,8 +38,8 @@ export class CapacityRecorder {
 
   /** Call it regularly. If a change is lost, the next call finds the same difference. */
   check(): void {
-    const { memory, consensus, sharedSettings, group } = this.options;
-    if (!consensus.isLeader || !group.hasAppliedSettings || group.isHeld) return;
+    const { memory, consensus, sharedSettings, readiness } = this.options;
+    if (!consensus.isLeader || !readiness.hasAppliedSettings || readiness.isHeld) return;
     // A change of maxmemory that is in flight must not be overwritten.
     if (!sharedSettings.isIdle) return;
     const due = [...dueSettings(memory.voters, memory.shared), ...this.missingLimits()];

@@ -90,7 +90,7 @@ export class Applier implements EntryApplier {
     const { entryRecorder, queue, proposer } = this.options;
     entryRecorder.committed(entries);
     queue.committedThrough(entries[entries.length - 1]!.index);
-    if (queue.hasForming) proposer.scheduleIterationEnd();
+    if (!queue.forming.isEmpty) proposer.scheduleIterationEnd();
   }
 
   readReady(read: ReadReady): void {
@@ -215,7 +215,7 @@ export class Applier implements EntryApplier {
   appliedThrough(index: LogIndex): void {
     const { state, queue, reads, proposer, loadedThrough } = this.options;
     reads.appliedThrough(index);
-    if (queue.hasForming) proposer.scheduleIterationEnd();
+    if (!queue.forming.isEmpty) proposer.scheduleIterationEnd();
     if (state.waits.size > 0) state.endWaits(index);
     if (state.loading && index >= loadedThrough) state.loaded();
   }

@@ -6,18 +6,14 @@ import type { Consensus } from '../consensus/consensus.js';
 import type { Health } from '../health/health.js';
 import { nodeLimits } from '../limits.js';
 import type { Freshness } from './freshness.js';
+import type { LeaderReadiness } from './leader-readiness.js';
 
 export interface CurrentStatusOptions {
   readonly state: Pick<AppliedState, 'loading' | 'isWrong' | 'hasOldLevel' | 'machine'>;
   readonly consensus: Pick<Consensus, 'core'>;
   readonly health: Pick<Health, 'conditions'>;
   readonly freshness: Pick<Freshness, 'freshAtMs'>;
-  /** ReplicatedGroup implements and explains these. */
-  readonly leader: {
-    readonly hasAppliedSettings: boolean;
-    readonly isHeld: boolean;
-    readonly wasHeld: boolean;
-  };
+  readonly leader: Pick<LeaderReadiness, 'hasAppliedSettings' | 'isHeld' | 'wasHeld'>;
 }
 
 type PauseCheck = 'check-pause' | 'last-check';

@@ -8,7 +8,7 @@ import type { Origin } from '../../group/group.js';
 import type { UncertainWrites } from '../../group/leadership-history.js';
 import type { Term } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
-import type { LostReplies } from './operation-queue.js';
+import type { LostReplies } from './failed-batches.js';
 
 export const readText = 'TRYAGAIN no leader confirmed in time that the read would not be old';
 

@@ -18,10 +18,11 @@ import {
 import { type KeyspaceSpec, mayTakeLong } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
+import type { ReceivedCommands } from './batch.js';
 import { BatchDelay } from './batch-delay.js';
 import type { Hooks } from './hooks.js';
 import { lostReplies, type UncertainCounts } from './lost-operations.js';
-import type { OperationQueue, ReceivedCommands } from './operation-queue.js';
+import type { OperationQueue } from './operation-queue.js';
 import type { ReadTime } from './read-time.js';
 import type { SentBatches, UsersVersion } from './sent-batches.js';
 import type { WaitingReads } from './waiting-reads.js';
@@ -80,8 +81,8 @@ export class Proposer {
   write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     const { scripts } = this.options.state.machine;
     if (isLarge(args)) this.proposeFormingBatch();
-    this.queue.pushWrite(origin, spec, args, mayTakeLong(spec, args, scripts));
-    const isFull = this.queue.batchIsFull;
+    this.queue.forming.pushWrite(origin, spec, args, mayTakeLong(spec, args, scripts));
+    const isFull = this.queue.forming.isFull;
     if (isFull) this.proposeBatch();
     this.scheduleIterationEnd();
     return !isFull;
@@ -90,9 +91,9 @@ export class Proposer {
   /** Adds writes of another node's clients. */
   writeReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
     this.reads.readBatch.run();
-    this.queue.pushReceived(commands, bytes, this.options.entryMemory);
+    this.queue.forming.pushReceived(commands, bytes, this.options.entryMemory);
     const { triggers } = this.options.hooks;
-    if (this.queue.batchIsFull) this.proposeBatch();
+    if (this.queue.forming.isFull) this.proposeBatch();
     else if (triggers.length > 0) {
       const take = (opcode: number, args: Args, database: number) => {
         for (const trigger of triggers) trigger.afterWrite(specByOpcode(opcode), args, database);
@@ -109,10 +110,10 @@ export class Proposer {
    * it and can only refuse whole batches.
    */
   sendWrite(origin: Origin, spec: KeyspaceSpec, args: Args, raisesLevel: boolean): void {
-    if ((raisesLevel || isLarge(args)) && this.queue.hasUnsent) this.sendBatch();
-    if (!this.queue.hasUnsent) this.unsentUsers = this.sent.users;
-    this.queue.pushForwardedWrite(origin, spec, args);
-    if (raisesLevel || this.queue.batchIsFull) this.sendBatch(raisesLevel);
+    if ((raisesLevel || isLarge(args)) && this.queue.forming.hasUnsent) this.sendBatch();
+    if (!this.queue.forming.hasUnsent) this.unsentUsers = this.sent.users;
+    this.queue.forming.pushForwardedWrite(origin, spec, args);
+    if (raisesLevel || this.queue.forming.isFull) this.sendBatch(raisesLevel);
     this.scheduleIterationEnd();
   }
 
@@ -121,19 +122,19 @@ export class Proposer {
    * itself.
    */
   get maySend(): boolean {
-    return this.queue.hasUnsent || (!this.queue.hasOwnWrites && !this.sent.isFull);
+    return this.queue.forming.hasUnsent || (!this.queue.hasOwnWrites && !this.sent.isFull);
   }
 
   /** True while writes that this node sent, or is about to send, are not applied here. */
   get hasSent(): boolean {
-    return this.queue.hasUnsent || !this.sent.isEmpty;
+    return this.queue.forming.hasUnsent || !this.sent.isEmpty;
   }
 
   /**
    * Proposes the forming batch now, so that its writes precede the entry that the caller logs next.
    */
   proposeFormingBatch(): void {
-    if (!this.queue.hasUnlogged) return;
+    if (!this.queue.forming.hasUnlogged) return;
     this.proposeBatch();
     this.scheduleIterationEnd();
   }
@@ -149,8 +150,8 @@ export class Proposer {
     const { queue, reads, delay } = this;
     this.iterationWillEnd = false;
     reads.readBatch.run();
-    if (queue.wantsToEndBatch && !delay.holds(queue.formingCommands, queue.commandsInFlight)) {
-      if (queue.hasUnsent) this.sendBatch();
+    if (queue.wantsToEndBatch && !delay.holds(queue.forming.commands, queue.commandsInFlight)) {
+      if (queue.forming.hasUnsent) this.sendBatch();
       else this.proposeBatch();
     }
     reads.endIteration();
@@ -158,7 +159,7 @@ export class Proposer {
 
   private sendBatch(raisesLevel = false): void {
     // The timestamp and seed are placeholders. The leader chooses them for the whole entry.
-    const payload = this.queue.finishBatch(0, 0, this.sentMemory);
+    const payload = this.queue.forming.finish(0, 0, this.sentMemory);
     this.sent.add(this.queue.batchSent(), payload, this.unsentUsers, raisesLevel);
   }
 
@@ -169,8 +170,8 @@ export class Proposer {
     if (this.queue.hasReadsToConfirm) readTime.floor();
     const stamp = consensus.stamp();
     // A tick that ran during stamp() may have proposed the batch.
-    if (!this.queue.hasUnlogged) return;
-    const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
+    if (!this.queue.forming.hasUnlogged) return;
+    const data = this.queue.forming.finish(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);
     if (proposal.ok) entryMemory.handToLog(data, proposal.index);
     else entryMemory.giveBack(data);
@@ -179,7 +180,7 @@ export class Proposer {
 
   tick(inGracePeriod: boolean): void {
     this.reads.tick();
-    if (this.queue.hasUnsent) this.scheduleIterationEnd();
+    if (this.queue.forming.hasUnsent) this.scheduleIterationEnd();
     this.sent.tick(inGracePeriod);
   }
 
@@ -193,11 +194,10 @@ export class Proposer {
   private failWrites(): void {
     this.reads.readBatch.run();
     this.reads.clear();
-    this.queue.failWrites(
-      lostReplies,
-      (origin) => this.reads.mustSee(origin),
-      (term) => this.options.lost.note(term, 1),
-    );
+    this.queue.failWrites(lostReplies, {
+      onWait: (origin) => this.reads.mustSee(origin),
+      onUnknown: (term) => this.options.lost.note(term, 1),
+    });
     this.scheduleIterationEnd();
   }
 }

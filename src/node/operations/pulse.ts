@@ -20,7 +20,7 @@ const staleMs = 10_000;
 export interface PulseOptions {
   readonly state: Pick<AppliedState, 'machine' | 'loading'>;
   readonly consensus: Consensus;
-  readonly queue: Pick<OperationQueue, 'hasUnlogged'>;
+  readonly queue: Pick<OperationQueue, 'forming'>;
   readonly space: Pick<SpaceWatch, 'isMajorityFull'>;
   /** Returns the log's time. */
   readonly now: () => number;
@@ -52,7 +52,7 @@ export class Pulse {
   /** Call it on every tick. */
   tick(): void {
     const { state, consensus, queue } = this.options;
-    if (!consensus.isLeader || state.loading || queue.hasUnlogged) return;
+    if (!consensus.isLeader || state.loading || queue.forming.hasUnlogged) return;
     // Wait until earlier proposals are applied, so that only one pulse is in flight.
     if (consensus.isAhead) return;
     const { keyspace } = state.machine;

@@ -13,7 +13,7 @@ import { AHEAD_MAX } from '../../statemachine/api/keys.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import { nodeLimits } from '../limits.js';
 import { DeferredOps, noBatch, type Prefetch } from './deferred-ops.js';
-import type { Execute } from './operation-queue.js';
+import type { Execute } from './waiting-operations.js';
 
 export class ReadBatch {
   private ops = new DeferredOps();

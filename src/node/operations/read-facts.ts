@@ -18,7 +18,7 @@ export interface CurrentReadFactsOptions {
   readonly consensus: Pick<Consensus, 'isLeader'>;
   readonly level: Pick<ClusterLevel, 'own' | 'refusal'>;
   readonly freshness: Pick<Freshness, 'isWithin'>;
-  readonly queue: Pick<OperationQueue, 'isFull'>;
+  readonly queue: Pick<OperationQueue, 'waiting'>;
   readonly readBatch: Pick<ReadBatch, 'isBehind'>;
   readonly status: CurrentStatus;
   readonly forwards: (origin: Origin) => boolean;
@@ -95,6 +95,6 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   get isFull(): boolean {
-    return this.options.queue.isFull;
+    return this.options.queue.waiting.isFull;
   }
 }

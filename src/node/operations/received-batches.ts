@@ -28,21 +28,21 @@ import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { ForwardedBacklog } from './forwarded-backlog.js';
 import { HeldMessages } from './held-messages.js';
 import type { Proposer } from './proposer.js';
-import type { ReplicatedGroup } from './replicated-group.js';
+import type { WritePath } from './write-path.js';
 
 export interface ReceivedBatchesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Consensus;
   readonly proposer: Pick<Proposer, 'writeReceived' | 'proposeFormingBatch'>;
-  readonly group: GroupView &
-    Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel' | 'spaceAdmission'>;
+  readonly group: GroupView;
+  readonly writes: Pick<WritePath, 'isNewestLevel' | 'raiseLevel' | 'spaceAdmission'>;
   readonly level: Pick<ClusterLevel, 'writeRefusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
   readonly users: Pick<CurrentUsers, 'mark'>;
   readonly isHeld: () => boolean;
   /** Returns how much of one follower's commands may be committed, but not applied here. */
   readonly backlogBytesMax: () => number;
-  /** Returns ReplicatedGroup.batchRefusal. */
+  /** Returns WritePath.batchRefusal. */
   readonly refusal: () => Refusal | null;
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
 }
@@ -120,9 +120,9 @@ export class ReceivedBatches {
    * fit.
    */
   private examine(bytes: Uint8Array) {
-    const { state, group } = this.options;
-    const isUpgrading = !group.isNewestLevel;
-    const isShortOfSpace = !group.spaceAdmission.fits(bytes.length);
+    const { state, writes } = this.options;
+    const isUpgrading = !writes.isNewestLevel;
+    const isShortOfSpace = !writes.spaceAdmission.fits(bytes.length);
     const examined = { count: 0, mayTakeLong: false, error: null as string | null };
     // The result is null for an unknown opcode. `count` excludes the command's name, which
     // isAlwaysQuick() counts as an argument.
@@ -145,17 +145,17 @@ export class ReceivedBatches {
    * it. The batch's other commands get the same error, so it must be one that lets them retry.
    */
   private spaceError(spec: KeyspaceSpec, args: Args): string | null {
-    const refusal = this.options.group.spaceAdmission.forwardedWrite(spec, args);
+    const refusal = this.options.writes.spaceAdmission.forwardedWrite(spec, args);
     if (refusal === null) return null;
     return refusal === 'full-disk' ? fullDiskBatchError : overloadedText;
   }
 
   /** Logs the level that the command needs. Returns the error if that is not possible. */
   private raiseLevel(spec: KeyspaceSpec, args: Args): string | null {
-    const { group, level } = this.options;
+    const { group, writes, level } = this.options;
     const refusal = level.writeRefusal(spec, args);
     if (refusal !== null) return refusalText(refusal, group, spec, args);
-    return group.raiseLevel(spec, args) ? null : overloadedText;
+    return writes.raiseLevel(spec, args) ? null : overloadedText;
   }
 
   /** Words a refusal for a follower's clients, so that it doesn't seem to describe their node. */

@@ -46,19 +46,15 @@ import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { nodeLimits } from '../limits.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
+import type { Batch, BatchFailure } from './batch.js';
 import { asError, lostReplies, type UncertainCounts } from './lost-operations.js';
-import type { Batch, BatchFailure, OperationQueue } from './operation-queue.js';
+import type { OperationQueue } from './operation-queue.js';
 import { type WriteCheck, withoutRefused } from './without-refused.js';
 
 export interface SentBatchesOptions {
   readonly queue: Pick<
     OperationQueue,
-    | 'batchFound'
-    | 'batchLoggedHere'
-    | 'batchFailed'
-    | 'batchesSkipped'
-    | 'outcomeUnknown'
-    | 'refuseWrite'
+    'batchFailed' | 'batchesSkipped' | 'outcomeUnknown' | 'refuseWrite'
   >;
   readonly consensus: Consensus;
   readonly state: Pick<AppliedState, 'receivedBytes'> & {
@@ -271,7 +267,7 @@ export class SentBatches {
       const stamp = consensus.stamp();
       restampBatch(payload, stamp, randomU32());
       const proposal = consensus.propose(payload, stamp, batchRoomBytes);
-      if (proposal.ok) this.options.queue.batchLoggedHere(segment, proposal);
+      if (proposal.ok) segment.markLoggedHere(proposal);
       else this.options.queue.batchFailed(segment, unlogged);
     }
     this.isLogging = false;
@@ -314,7 +310,7 @@ export class SentBatches {
     // The batch has already timed out, and its clients have been answered.
     if (at < 0) return;
     const { segment, payload } = this.batches[at]!;
-    this.options.queue.batchFound(segment, entry, first);
+    segment.markFound(entry, first);
     if (this.fillsBacklog(payload)) this.largeIndex = entry.index;
     // The buffer can only be reused now, because until the batch arrived, the transport may have
     // been holding it.

@@ -12,7 +12,7 @@ import {
   PayloadReader,
 } from '../../statemachine/api/entries.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
-import { type Batch, commandMark } from './operation-queue.js';
+import { type Batch, inEntry } from './batch.js';
 
 /** Returns the error for a write that must no longer be logged, or null. */
 export type WriteCheck = (origin: Origin, spec: SpecBase, args: Args) => string | null;
@@ -22,7 +22,7 @@ export type WriteCheck = (origin: Origin, spec: SpecBase, args: Args) => string 
  * with its position in the batch and the error.
  */
 export function withoutRefused(
-  { marks, origins }: Batch,
+  batch: Batch,
   payload: Uint8Array,
   check: WriteCheck,
   refuse: (at: number, error: string) => void,
@@ -33,10 +33,10 @@ export function withoutRefused(
   let isWhole = true;
   reader.open(payload);
   writer.begin();
-  for (const [at, mark] of marks.entries()) {
-    if (mark !== commandMark) continue;
+  for (const { at, origin, place } of batch.ownOperations()) {
+    if (place !== inEntry) continue;
     const code = reader.next(args);
-    const error = check(origins[at]!, specByOpcode(opcodeOf(code)), args);
+    const error = check(origin, specByOpcode(opcodeOf(code)), args);
     if (error === null) writer.append(opcodeOf(code), args, databaseOf(code));
     else {
       isWhole = false;

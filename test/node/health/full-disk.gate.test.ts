@@ -191,7 +191,7 @@ describe('while a majority of the disks is full', () => {
   it("the leader refuses the batches of a follower that doesn't know", async () => {
     const { n1, n2, n3 } = await three();
     await n1.command('SET', 'a', 1);
-    n2.parts.group.spaceAdmission.write = () => null;
+    n2.parts.writes.spaceAdmission.write = () => null;
     await fillUp([n1, n3]);
     expect(await ask(n2, 'INCR', 'a')).toBe(tryAgain);
     expect(await ask(n2, 'DEL', 'a')).toBe(1);

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Origin } from '../../../src/group/group.js';
 import { nodeLimits } from '../../../src/node/limits.js';
-import { type Execute, OperationQueue } from '../../../src/node/operations/operation-queue.js';
+import { OperationQueue } from '../../../src/node/operations/operation-queue.js';
+import type { Execute } from '../../../src/node/operations/waiting-operations.js';
 import type { Args } from '../../../src/resp/args.js';
 import { nullSink, type ReplySink } from '../../../src/resp/reply-sink.js';
 import { RequestParser } from '../../../src/resp/request-parser.js';
@@ -62,14 +63,14 @@ class World {
 
   propose(): Position {
     const position = { index: this.nextIndex++, term: 3 };
-    this.queue.finishBatch(0, 0);
+    this.queue.forming.finish(0, 0);
     this.queue.batchLogged(position, refusal);
     return position;
   }
 
   /** The log refuses the batch. */
   refuse(): void {
-    this.queue.finishBatch(0, 0);
+    this.queue.forming.finish(0, 0);
     this.queue.batchLogged(null, refusal);
   }
 
@@ -132,7 +133,7 @@ describe('OperationQueue', () => {
       const world = new World();
       const a = new TestOrigin('a');
       pushAll(world, a);
-      world.queue.pushWrite(a, write, argsOf('set', 'k', 'v'));
+      world.queue.forming.pushWrite(a, write, argsOf('set', 'k', 'v'));
       const { index, term } = world.propose();
       const ready = [1, 2, 3].map(() => world.queue.runBefore(index, term));
       expect(ready).toEqual([false, false, true]);
@@ -148,7 +149,7 @@ describe('OperationQueue', () => {
     function fill(world: World, batchesMax: number): Position[] {
       const positions: Position[] = [];
       while (positions.length < batchesMax) {
-        world.queue.pushWrite(new TestOrigin('a'), write, argsOf('set', 'k', 'v'));
+        world.queue.forming.pushWrite(new TestOrigin('a'), write, argsOf('set', 'k', 'v'));
         if (!world.queue.wantsToEndBatch) break;
         positions.push(world.propose());
       }
@@ -166,7 +167,8 @@ describe('OperationQueue', () => {
 
     it('until they are as many as those of each batch on its way', () => {
       const world = new World();
-      const push = () => world.queue.pushWrite(new TestOrigin('a'), write, argsOf('set', 'k', 'v'));
+      const push = () =>
+        world.queue.forming.pushWrite(new TestOrigin('a'), write, argsOf('set', 'k', 'v'));
       const proposeOf = (commands: number) => {
         for (let at = 0; at < commands; at++) push();
         return world.propose();
@@ -201,7 +203,7 @@ describe('OperationQueue', () => {
     it('and no longer when all that was on its way has failed', () => {
       const world = new World();
       fill(world, 100);
-      world.queue.failWrites(lost, () => {});
+      world.queue.failWrites(lost, { onWait: () => {} });
       expect(fill(world, 100)).toHaveLength(nodeLimits.batchesInFlightMax);
     });
   });
@@ -209,9 +211,9 @@ describe('OperationQueue', () => {
   it('requirement 36: runs a read between the writes of its pipeline, inside the entry', () => {
     const world = new World();
     const a = new TestOrigin('a');
-    world.queue.pushWrite(a, write, argsOf('SET', 'k', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'k', '1'));
     world.queue.pushRead(a, read, argsOf('GET', 'k'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'k', '2'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'k', '2'));
     world.commit(world.propose());
     expect(world.events).toEqual(['apply 10.0', 'a read k', 'apply 10.1']);
     expect(a.pending).toBe(0);
@@ -288,8 +290,8 @@ describe('OperationQueue', () => {
     const { queue, events } = new World();
     const [a, b] = [new TestOrigin('a'), new TestOrigin('b')];
     const send = (origin: Origin) => {
-      queue.pushForwardedWrite(origin, write, argsOf('SET', 'x', '1'));
-      queue.finishBatch(0, 0);
+      queue.forming.pushForwardedWrite(origin, write, argsOf('SET', 'x', '1'));
+      queue.forming.finish(0, 0);
       return queue.batchSent();
     };
     const ask = (key: string) => {
@@ -315,7 +317,7 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a');
     world.queue.pushRead(a, read, argsOf('GET', 'x'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     world.queue.assignToken(1);
     world.commit(world.propose());
     expect(world.events).toEqual(['a read x', 'apply 10.0']);
@@ -325,7 +327,7 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a');
     const b = new TestOrigin('b');
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     const position = world.propose();
     world.queue.pushRead(a, read, argsOf('GET', 'x'));
     world.queue.pushRead(b, read, argsOf('GET', 'y'));
@@ -334,7 +336,7 @@ describe('OperationQueue', () => {
     expect(world.events).toEqual(['b read y']);
     world.commit(position);
     expect(world.events).toEqual(['b read y', 'apply 10.0', 'a read x']);
-    expect(world.queue.waiting).toBe(0);
+    expect(world.queue.waiting.count).toBe(0);
   });
 
   it('requirement 37: what needs a round is decided when a read arrives', () => {
@@ -351,10 +353,10 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a');
     world.queue.pushRead(a, read, argsOf('GET', '1'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     const first = world.propose();
     world.queue.pushRead(a, read, argsOf('GET', '2'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '2'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '2'));
     const second = world.propose();
     world.queue.assignToken(1);
     world.commit(first);
@@ -365,7 +367,7 @@ describe('OperationQueue', () => {
   it('requirement 29: an entry of another term at the index is not the batch', () => {
     const world = new World();
     const a = new TestOrigin('a');
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     const position = world.propose();
     expect(world.queue.takeBatch(position.index, position.term + 1)).toBeNull();
   });
@@ -373,9 +375,9 @@ describe('OperationQueue', () => {
   it('requirement 36: gives deferred replies in their place', () => {
     const world = new World();
     const a = new TestOrigin('a');
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     world.queue.pushReply(a, Buffer.from('+PONG'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '2'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '2'));
     world.commit(world.propose());
     expect(world.events).toEqual(['apply 10.0', 'a reply +PONG', 'apply 10.1']);
   });
@@ -384,14 +386,14 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a', world.events);
     const b = new TestOrigin('b', world.events);
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     world.propose();
     world.queue.pushReply(a, Buffer.from('+PONG'));
     world.queue.pushRead(b, read, argsOf('GET', 'x'));
-    world.queue.pushWrite(b, write, argsOf('SET', 'x', '2'));
+    world.queue.forming.pushWrite(b, write, argsOf('SET', 'x', '2'));
     world.queue.pushRead(b, read, argsOf('GET', 'y'));
     const waits: string[] = [];
-    world.queue.failWrites(lost, (origin) => waits.push((origin as TestOrigin).name));
+    world.queue.failWrites(lost, { onWait: (origin) => waits.push((origin as TestOrigin).name) });
     // The next leader confirms the reads; what stands behind them is heard in its place.
     expect(world.events).toEqual(['a hears unknown']);
     expect(new Set(waits)).toEqual(new Set(['a', 'b']));
@@ -404,7 +406,7 @@ describe('OperationQueue', () => {
       'b read y',
     ]);
     expect([a.pending, b.pending, world.queue.isEmpty]).toEqual([0, 0, true]);
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '3'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '3'));
     world.commit(world.propose());
     expect(world.events.at(-1)).toBe('apply 11.0');
   });
@@ -413,12 +415,12 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a', world.events);
     world.queue.pushRead(a, read, argsOf('GET', 'w'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     world.queue.pushRead(a, read, argsOf('GET', 'x'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '2'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '2'));
     world.queue.pushRead(a, read, argsOf('GET', 'y'));
     world.propose();
-    world.queue.failWrites(lost, () => {});
+    world.queue.failWrites(lost, { onWait: () => {} });
     expect(world.events).toEqual(
       ['read lost', 'unknown', 'read lost', 'unknown'].map((text) => `a hears ${text}`),
     );
@@ -432,12 +434,12 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a');
     for (const value of ['1', '2']) {
-      world.queue.pushWrite(a, write, argsOf('SET', 'k', value));
+      world.queue.forming.pushWrite(a, write, argsOf('SET', 'k', value));
       world.refuse();
       world.queue.assignToken(Number(value));
       world.queue.confirm(Number(value));
     }
-    world.queue.pushWrite(a, write, argsOf('SET', 'k', '3'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'k', '3'));
     world.commit(world.propose());
     expect(world.events).toEqual(['a reply refused', 'a reply refused', 'apply 10.0']);
     expect(world.queue.isEmpty).toBe(true);
@@ -447,20 +449,20 @@ describe('OperationQueue', () => {
     const world = new World();
     const a = new TestOrigin('a');
     const b = new TestOrigin('b');
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '0'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '0'));
     const before = world.propose();
     world.queue.pushRead(b, read, argsOf('GET', 'first'));
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '1'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '1'));
     world.queue.pushRead(a, read, argsOf('GET', 'x'));
     world.queue.pushReply(a, Buffer.from('+PONG'));
-    world.queue.pushWrite(b, write, argsOf('SET', 'y', '1'));
+    world.queue.forming.pushWrite(b, write, argsOf('SET', 'y', '1'));
     world.refuse();
     expect(world.events).toEqual([]);
     expect([a.pending, b.pending]).toEqual([4, 2]);
     world.queue.assignToken(1);
     world.queue.confirm(1);
     expect(world.events).toEqual(['b read first']);
-    world.queue.pushWrite(a, write, argsOf('SET', 'x', '2'));
+    world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '2'));
     const after = world.propose();
     world.commit(before);
     world.commit(after);
@@ -473,7 +475,7 @@ describe('OperationQueue', () => {
       'apply 11.0',
     ]);
     expect([a.pending, b.pending]).toEqual([0, 0]);
-    expect([world.queue.waiting, world.queue.waitingBytes]).toEqual([0, 0]);
+    expect([world.queue.waiting.count, world.queue.waiting.bytes]).toEqual([0, 0]);
   });
 
   it('counts what waits in and out alike, however it came over the wire', () => {
@@ -482,9 +484,9 @@ describe('OperationQueue', () => {
     parser.feed(Buffer.from('*2\r\n$3\r\nGET\r\n$1\r\nx\r\n'));
     expect(parser.next()).toBe(true);
     world.queue.pushRead(new TestOrigin('a'), read, parser.args);
-    expect([world.queue.waiting, world.queue.waitingBytes]).toEqual([1, 4]);
+    expect([world.queue.waiting.count, world.queue.waiting.bytes]).toEqual([1, 4]);
     world.queue.assignToken(1);
     world.queue.confirm(1);
-    expect([world.queue.waiting, world.queue.waitingBytes]).toEqual([0, 0]);
+    expect([world.queue.waiting.count, world.queue.waiting.bytes]).toEqual([0, 0]);
   });
 });

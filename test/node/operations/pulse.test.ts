@@ -30,7 +30,7 @@ function world(dueMs: number) {
     space: { isMajorityFull: false },
     state: { loading: false, machine: machine as unknown as StateMachine },
     consensus: consensus as unknown as Consensus,
-    queue: { hasUnlogged: false },
+    queue: { forming: { hasUnlogged: false } as never },
     now: () => clock.now,
   });
   const pass = (ms: number) => {

@@ -4,14 +4,12 @@ import { ByteReader } from '../../../src/codec/byte-cursor.js';
 import { encodeForwardBatch } from '../../../src/codec/forwarding.js';
 import type { Refusal } from '../../../src/group/group.js';
 import { limits } from '../../../src/limits.js';
+import type { ReceivedCommands } from '../../../src/node/operations/batch.js';
 import { UncertainCounts } from '../../../src/node/operations/lost-operations.js';
-import {
-  type Execute,
-  OperationQueue,
-  type ReceivedCommands,
-} from '../../../src/node/operations/operation-queue.js';
+import { OperationQueue } from '../../../src/node/operations/operation-queue.js';
 import { ReceivedBatches } from '../../../src/node/operations/received-batches.js';
 import { SentBatches } from '../../../src/node/operations/sent-batches.js';
+import type { Execute } from '../../../src/node/operations/waiting-operations.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
 import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
@@ -49,10 +47,11 @@ class Leader {
     const awaitedBy = (peer: string, index: number) => this.awaited.push(`${peer} ${index}`);
     const driver = { act: (run: (core: unknown) => void) => run({ awaitedBy }) };
     const writeReceived = (commands: ReceivedCommands, bytes: Uint8Array) =>
-      this.queue.pushReceived(commands, bytes);
+      this.queue.forming.pushReceived(commands, bytes);
     this.received = new ReceivedBatches({
       clock,
       group: this.group as never,
+      writes: this.group as never,
       level: { writeRefusal: () => this.levelRefusal },
       state: { machine: new StateMachine() },
       consensus: Object.assign(this, { driver }) as never,
@@ -72,7 +71,7 @@ class Leader {
   }
 
   propose(): void {
-    const data = this.queue.finishBatch(stamp, 0);
+    const data = this.queue.forming.finish(stamp, 0);
     const { term } = this.core;
     const index = this.log.length + 1;
     this.log.push({ index, term, kind: 'command', data, configuration: null });
@@ -136,9 +135,9 @@ class Follower {
       const words = command.split(' ');
       const spec = specOf(words[0]!);
       if (spec.kind === 'read') this.queue.pushRead(origin, spec, argsOf(...words));
-      else this.queue.pushForwardedWrite(origin, spec, argsOf(...words));
+      else this.queue.forming.pushForwardedWrite(origin, spec, argsOf(...words));
     }
-    const payload = this.queue.finishBatch(0, 0);
+    const payload = this.queue.forming.finish(0, 0);
     this.sent.add(this.queue.batchSent(), payload, this.sent.users);
   }
 
@@ -218,7 +217,7 @@ describe('batches that a follower sends', () => {
     const other = plainOrigin();
     follower.write(origin, 'incr n', 'get n', 'set k v');
     follower.write(other, 'incr n');
-    leader.queue.pushWrite(plainOrigin(), specOf('incrby'), argsOf('incrby', 'n', '10'));
+    leader.queue.forming.pushWrite(plainOrigin(), specOf('incrby'), argsOf('incrby', 'n', '10'));
     deliver();
     leader.propose();
     expect(leader.awaited).toEqual(['n2 1', 'n2 1']);
@@ -371,7 +370,7 @@ describe('batches that a follower sends', () => {
       return name === 'set' ? `NOPERM ${args.text(1)}` : null;
     };
     leader.users.mark = 8;
-    follower.queue.pushForwardedWrite(origin, specOf('incr'), argsOf('incr', 'n'));
+    follower.queue.forming.pushForwardedWrite(origin, specOf('incr'), argsOf('incr', 'n'));
     follower.write(denied, 'set k v', 'get n', 'incr n');
     deliver();
     follower.refusals(leader.answers);
@@ -523,8 +522,8 @@ describe('batches that a follower sends', () => {
   it('are not sent to another leader than the one that can raise the level for them', () => {
     follower.isConnected = false;
     const raisesLevel = true;
-    follower.queue.pushForwardedWrite(origin, specOf('incr'), argsOf('incr', 'n'));
-    const payload = follower.queue.finishBatch(0, 0);
+    follower.queue.forming.pushForwardedWrite(origin, specOf('incr'), argsOf('incr', 'n'));
+    const payload = follower.queue.forming.finish(0, 0);
     follower.sent.add(follower.queue.batchSent(), payload, follower.sent.users, raisesLevel);
     follower.isConnected = true;
     follower.ticks(1);
@@ -547,6 +546,6 @@ describe('batches that a follower sends', () => {
     follower.write(origin, 'incr n');
     const [message] = follower.messages.splice(0);
     expect(() => leader.receive(message!.subarray(0, message!.length - 1))).toThrow('damaged');
-    expect(leader.queue.hasUnlogged).toBe(false);
+    expect(leader.queue.forming.hasUnlogged).toBe(false);
   });
 });

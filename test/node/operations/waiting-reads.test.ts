@@ -1,6 +1,7 @@
 /** Reads on a follower while its leader answers, is silent, is lost, or is replaced. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type Execute, OperationQueue } from '../../../src/node/operations/operation-queue.js';
+import { OperationQueue } from '../../../src/node/operations/operation-queue.js';
+import type { Execute } from '../../../src/node/operations/waiting-operations.js';
 import { WaitingReads } from '../../../src/node/operations/waiting-reads.js';
 import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
 import { argsOf, specOf } from '../../statemachine/words.js';

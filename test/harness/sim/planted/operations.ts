@@ -1,10 +1,10 @@
 /** Bugs in the handling of operations between the log and the clients, and between the nodes. */
 
+import { inEntry } from '../../../../src/node/operations/batch.js';
 import { DeferredOps } from '../../../../src/node/operations/deferred-ops.js';
-import {
-  type LostReplies,
-  OperationQueue,
-} from '../../../../src/node/operations/operation-queue.js';
+import type { LostReplies } from '../../../../src/node/operations/failed-batches.js';
+import { FormingBatch } from '../../../../src/node/operations/forming-batch.js';
+import { OperationQueue } from '../../../../src/node/operations/operation-queue.js';
 import { Proposer } from '../../../../src/node/operations/proposer.js';
 import { Pulse } from '../../../../src/node/operations/pulse.js';
 import { CurrentReadFacts } from '../../../../src/node/operations/read-facts.js';
@@ -25,7 +25,7 @@ const waiterByIndexOnly = together(
     (take: Inside) =>
       function (this: Inside, index: number, term: number) {
         const batch = this.segments.find((one: Inside) => one.kind === 'batch');
-        if (batch !== undefined && batch.index === index) batch.term = term;
+        if (batch?.position?.index === index) batch.position.term = term;
         return take.call(this, index, term);
       },
   ),
@@ -36,7 +36,8 @@ const repliesReversed = replace(
   'walk',
   (walk: Inside) =>
     function (this: Inside, batch: Inside, command: Inside) {
-      if (batch.marks.every((mark: number) => mark === -1)) batch.origins.reverse();
+      const hasOnlyWrites = batch.places.every((place: number) => place === inEntry);
+      if (hasOnlyWrites && !batch.origins.includes(null)) batch.origins.reverse();
       walk.call(this, batch, command);
     },
 );
@@ -52,7 +53,7 @@ const readJoinsSentRound = replace(
 );
 
 const pipelinedReadRunsAhead = together(
-  replace(OperationQueue, 'followsForming', () => () => false),
+  replace(FormingBatch, 'hasWriteOf', () => () => false),
   replace(
     DeferredOps,
     'push',
@@ -111,8 +112,8 @@ const uncertainReportedAsRefused = replace(
   OperationQueue,
   'failWrites',
   (failWrites: Inside) =>
-    function (this: Inside, replies: LostReplies, onWait: Inside) {
-      failWrites.call(this, { ...replies, unknown: replies.unlogged }, onWait);
+    function (this: Inside, replies: LostReplies, { onWait }: Inside) {
+      failWrites.call(this, { ...replies, unknown: replies.unlogged }, { onWait });
     },
 );
 
