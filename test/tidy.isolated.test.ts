@@ -228,7 +228,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/storage/',
     'src/node/node-ports',
     'src/runtime/memory-sizes',
-    'prom-client/',
     'zod',
     'porter2',
     'node:',

@@ -139,7 +139,7 @@ export class HttpListener implements ClientListener {
     // The Node.js server never listens by itself, because it receives its sockets from `listener`.
     // But it only enforces its request timeouts after a `listening` event, so we emit one.
     this.http.emit('listening');
-    await prepareMetrics(this.server);
+    prepareMetrics(this.server);
     try {
       await this.listener.start(host, port);
     } catch (error) {

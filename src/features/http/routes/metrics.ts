@@ -3,7 +3,6 @@
  * does no work that grows with the number of keys. Other features add their own metrics.
  */
 
-import Registry from 'prom-client/lib/registry.js';
 import { checkNames } from '../../../group/findings.js';
 import type { KeyspaceInfo, RaftNumbers } from '../../../group/group.js';
 import { LatencyHistogram } from '../../../group/latency-histogram.js';
@@ -15,6 +14,12 @@ import { version } from '../../../version.js';
 import { type Exchange, sendText } from '../exchange.js';
 import type { Labels, Metric, Sample, Samples } from '../metric.js';
 import * as metric from '../metric.js';
+import {
+  type MetricFamily,
+  metricsContentType,
+  metricsText,
+  type Series,
+} from '../metrics-text.js';
 import type { Route } from '../route.js';
 
 /** Returns the metrics of another feature. */
@@ -329,9 +334,9 @@ const timeFamilies: readonly TimeFamily[] = [
   },
 ];
 
-function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
+function bucketsOf([histogram, labels = {}]: Timed): Series[] {
   const value = (part: string, number: number, more: Labels = {}) => ({
-    metricName: `${name}_${part}`,
+    suffix: `_${part}`,
     value: number,
     labels: { ...labels, ...more },
   });
@@ -343,44 +348,30 @@ function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
   ];
 }
 
-/**
- * Each scrape has its own registry, because the queue metrics are labeled with key names, and each
- * user may only see some keys.
- */
-function registryOf(server: Server, added: readonly Metric[]): Registry {
-  const registry = new Registry();
-  const register = (name: string, help: string, type: string, values: () => readonly object[]) => {
-    const get = async () => ({ name, help, type, values: values(), aggregator: 'sum' });
-    registry.registerMetric({ name, get } as unknown as Parameters<Registry['registerMetric']>[0]);
-  };
-  for (const { name, help, type, samples } of [
-    ...families.map((family) => family(server)),
-    ...added,
-  ]) {
-    register(name, help, type, () => {
-      const found = samples ?? [];
-      const all: readonly Sample[] = typeof found === 'number' ? [[found]] : found;
-      return all.map(([value, labels = {}]) => ({ value, labels }));
-    });
-  }
-  for (const { name, help, timed } of timeFamilies) {
-    register(name, help, 'histogram', () => timed(server).flatMap((each) => bucketsOf(name, each)));
-  }
-  return registry;
+function familyOf({ samples, ...about }: Metric): MetricFamily {
+  const all: readonly Sample[] = typeof samples === 'number' ? [[samples]] : (samples ?? []);
+  return { ...about, series: all.map(([value, labels = {}]) => ({ value, labels })) };
+}
+
+function textOf(server: Server, added: readonly Metric[]): string {
+  const histograms = timeFamilies.map(({ name, help, timed }) => {
+    return { name, help, type: 'histogram', series: timed(server).flatMap(bucketsOf) };
+  });
+  const metrics = [...families.map((family) => family(server)), ...added];
+  return metricsText([...metrics.map(familyOf), ...histograms]);
 }
 
 async function sendMetrics(exchange: Exchange, sources: readonly MetricSource[]): Promise<void> {
   const { response, server } = exchange;
   const added = await Promise.all(sources.map(async (source) => source(exchange)));
-  const registry = registryOf(server, added.flat());
-  sendText(response, 200, registry.contentType, await registry.metrics());
+  sendText(response, 200, metricsContentType, textOf(server, added.flat()));
 }
 
 /**
  * Renders the metrics once before the node serves requests, because the first time takes longest.
  */
-export async function prepareMetrics(server: Server): Promise<void> {
-  await registryOf(server, []).metrics();
+export function prepareMetrics(server: Server): void {
+  textOf(server, []);
 }
 
 export function metricsRoute(sources: readonly MetricSource[]): Route {
