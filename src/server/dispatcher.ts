@@ -195,7 +195,7 @@ export class Dispatcher {
       return this.enqueue(client, spec, args);
     }
     // This wait ends early if the client's input buffer fills up too (see RespConnection).
-    if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
+    if (client.buffers.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.parts.subscribers.holds(client, spec, args) ?? this.execute(client, spec, args);
   }
 

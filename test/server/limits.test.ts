@@ -30,7 +30,9 @@ describe('a client that does not read', () => {
     client.send(encode('GET', 'a').repeat(count));
     const [connection] = clientsOf(node);
     await until(() => connection!.stall === 'unread');
-    expect(connection!.outputBytes).toBeLessThan(serverLimits.connectionOutputSoftMax + 200_000);
+    expect(connection!.buffers.outputBytes).toBeLessThan(
+      serverLimits.connectionOutputSoftMax + 200_000,
+    );
     let bytes = 0;
     client.socket.removeAllListeners('data');
     client.socket.on('data', (chunk: Buffer) => {

@@ -201,7 +201,7 @@ export class SyncCommands {
   private async send(client: Client, bytes: Uint8Array): Promise<void> {
     const { clock } = this.parts;
     const untilMs = clock.monotonicMs() + limits.backupSilenceMsMax;
-    while (client.outputBytes > exportLimits.syncPieceBytes && !client.closed) {
+    while (client.buffers.outputBytes > exportLimits.syncPieceBytes && !client.closed) {
       if (clock.monotonicMs() > untilMs) throw new Error('the client does not read');
       await new Promise<void>((resolve) => clock.after(unreadCheckMs, resolve));
     }

@@ -9,7 +9,8 @@ import { type CertificateUsers, certificateUsers } from '../../net/tls/certifica
 import type { Args } from '../../resp/args.js';
 import { type Reply, ReplyReader } from '../../resp/reply.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
-import type { Client, ClientLink, Endpoints } from '../../server/clients/client.js';
+import type { Client } from '../../server/clients/client.js';
+import type { ClientLink, Endpoints } from '../../server/clients/client-link.js';
 import type { Server } from '../../server/server.js';
 import { ForwardedSocket } from './forwarding/forwarded-socket.js';
 import { failedClient } from './http-error.js';

@@ -62,7 +62,9 @@ export class RequestMemory implements AccountOwner {
     if (refusal !== null) throw errorOfReply(new Error(refusal));
     const { client } = this.caller;
     await new Promise<void>((resolve) => {
-      if (client.closed || this.reserve(bytes, filled, resolve)) resolve();
+      const isReserved = () => !this.isWaiting && this.pool.reserve(this.account, bytes, filled);
+      if (client.closed || isReserved()) resolve();
+      else this.waiting.add(resolve);
     });
     if (client.closed) throw busy('the node has closed the client of this request');
   }
@@ -73,14 +75,9 @@ export class RequestMemory implements AccountOwner {
    */
   reserveReplies(bytes: number, filled: number, retry: () => void): boolean {
     if (bytes <= budgetLimits.allowanceBytes) return true;
-    const { bodyBytes } = this;
-    this.account.isForReplies = true;
-    return this.reserve(bodyBytes + bytes * replyCopies, bodyBytes + filled * replyCopies, retry);
-  }
-
-  private reserve(bytes: number, filled: number, later: () => void): boolean {
-    if (!this.isWaiting && this.pool.reserve(this.account, bytes, filled)) return true;
-    this.waiting.add(later);
+    const [total, used] = [bytes, filled].map((each) => this.bodyBytes + each * replyCopies);
+    if (this.pool.reserveForReplies(this.account, total!, used!)) return true;
+    this.waiting.add(retry);
     return false;
   }
 
@@ -93,7 +90,6 @@ export class RequestMemory implements AccountOwner {
 
   release(): void {
     this.bodyBytes = 0;
-    this.account.isForReplies = false;
     this.pool.release(this.account);
     this.memoryGranted();
   }

@@ -88,11 +88,11 @@ export class Settlement implements KeyListener {
     const { commands } = client;
     const settle = (isSent: boolean) => {
       this.settle(isSent && !this.isLost(client, commands) ? 'done' : 'return', wait);
-      const hasLeft = client.unreadBytes === 0 && this.unread.get(client)?.wait === wait;
+      const hasLeft = client.buffers.unreadBytes === 0 && this.unread.get(client)?.wait === wait;
       if (hasLeft && !this.returnsOnReset) this.release(client);
     };
     const check = () => {
-      const isSending = !client.closed && client.waitingBytes > 0;
+      const isSending = !client.closed && client.buffers.waitingBytes > 0;
       // Earlier replies are still queued, and the client may be slow to read them.
       if (isSending) clock.after(sentPauseMs, check);
       else client.whenSent(settle);

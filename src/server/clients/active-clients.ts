@@ -32,5 +32,5 @@ function isIdle(client: Client): boolean {
   const { session, stall, pending } = client;
   // An HTTP request's client can gain memory without calling add(), so it always stays in the set.
   if (session.endsWithLogin || stall !== null || pending > 0 || client.listens) return false;
-  return session.blocked === null && session.watchCount === 0 && client.totalBytes === 0;
+  return session.blocked === null && session.watchCount === 0 && client.buffers.totalBytes === 0;
 }

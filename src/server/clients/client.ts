@@ -1,8 +1,7 @@
 /**
  * Runs one client's commands, and tracks which of them are stalled or pending. Its settings are in
- * Session, and its unsent replies are in ReplyQueue. A client has no socket. Instead, its link
- * delivers the commands and sends the replies. For Redis clients, the link is a connection
- * (../resp/resp-connection.ts).
+ * Session, its unsent replies in ReplyQueue, and its memory use in ClientBuffers. A client has no
+ * socket. Instead, its link delivers the commands and sends the replies (client-link.ts).
  *
  * Commands run one at a time. While a command is stalled, the link doesn't deliver the next one, so
  * the stalled command's arguments remain valid.
@@ -27,13 +26,15 @@ import type { Faults } from '../faults.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
 import { AwaitedExec } from './awaited-exec.js';
+import { ClientBuffers } from './client-buffers.js';
+import type { ClientLink, Endpoints } from './client-link.js';
 import { DelayedPipeline } from './delayed-pipeline.js';
 import type { Deliveries, Recipient } from './deliveries.js';
 import type { LargeWrites } from './large-writes.js';
 import type { ClientsBudget } from './memory/budget.js';
 import { ClientMemory } from './memory/client-memory.js';
 import { budgetLimits } from './memory/limits.js';
-import { ReplyQueue, type ReplyTaker } from './reply-queue.js';
+import { ReplyQueue } from './reply-queue.js';
 import { type ClientCommand, type Execution, Session } from './session.js';
 import { mayBeSlow } from './slow-specs.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
@@ -52,60 +53,6 @@ export type Stall =
   | 'wait'
   /** A local command is running. */
   | 'busy';
-
-/** The connection or other source through which a client sends its commands. */
-export interface ClientLink extends ReplyTaker {
-  /**
-   * True if the client cannot follow redirects. Operations that need the leader are then forwarded
-   * to it.
-   */
-  readonly goesToLeader?: boolean;
-  /**
-   * True if the client has no accepted connection of its own. It is closed when its login is no
-   * longer valid.
-   */
-  readonly endsWithLogin?: boolean;
-  readonly isOfConsole?: boolean;
-  /** The user that the certificate of the client names, or null. */
-  readonly certificateUser?: string | null;
-  /**
-   * True if everything was sent, and the link only waits until the client closes the connection.
-   */
-  readonly lingers?: boolean;
-  /** Sends the contents of the client's `output`. Called by Client.flush(). */
-  send(): void;
-  /**
-   * Calls `done` when no I/O process holds any of the replies so far, or with false if the
-   * connection closes first. Absent if the link never needs another process to send.
-   */
-  whenSent?(done: (isSent: boolean) => void): void;
-  /** Passes commands to run() as long as there are some and the client is ready. */
-  next(): void;
-  /** Called when all commands are answered and no more will come. May be called again. */
-  end(): void;
-  /** Called when the client is closed. The link discards everything that belongs to it. */
-  close(): void;
-  /** Size, in bytes, of the commands that were read and have not run. */
-  readonly inputBytes: number;
-  /** Like inputBytes, but including the command that is running. */
-  readonly inputBufferBytes: number;
-  /** Size, in bytes, of the buffers that the link has for the pieces of streamed replies. */
-  readonly pieceBytes?: number;
-  /** True if the link is waiting for its own reservation in the clients' memory budget. */
-  readonly isWaitingForMemory?: boolean;
-  /** Whether more commands can be buffered until the client has read its replies. */
-  readonly hasInputRoom: boolean;
-}
-
-/** The addresses at both ends of the connection; a socket has these fields. */
-export interface Endpoints {
-  readonly remoteAddress?: string | undefined;
-  readonly remotePort?: number | undefined;
-  readonly localAddress?: string | undefined;
-  readonly localPort?: number | undefined;
-  /** True if the connection uses TLS. */
-  readonly encrypted?: boolean;
-}
 
 export interface ClientParts {
   readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'after' | 'nextIteration'>;
@@ -200,6 +147,7 @@ export class Client implements Origin, Subscriber, Recipient {
   hasLeft = false;
   readonly replies: ReplyQueue;
   readonly memory: ClientMemory;
+  readonly buffers: ClientBuffers;
   readonly time: TimeBudget;
   readonly delayed: DelayedPipeline;
   /** Arguments of the newest command. */
@@ -244,6 +192,7 @@ export class Client implements Origin, Subscriber, Recipient {
       this.replies.output.adaptError = this.replies.later.adaptError = withTls;
     }
     this.memory = new ClientMemory(parts.budget, this);
+    this.buffers = new ClientBuffers(this, link, parts.budget);
     this.time = new TimeBudget(parts.clock, this);
     this.delayed = new DelayedPipeline(parts);
     this.session = new Session(parts.acl.openLogin, link.endsWithLogin === true);
@@ -559,7 +508,7 @@ export class Client implements Origin, Subscriber, Recipient {
     this.memory.answered();
     this.parts.largeWrites.answered(this);
     // Clients that are answered later in this iteration must see that this memory is in use.
-    if (this.output.byteLength > budgetLimits.unreadBytesMin) this.measure();
+    if (this.output.byteLength > budgetLimits.unreadBytesMin) this.buffers.measure();
     this.scheduleFlush();
   }
 
@@ -630,65 +579,12 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.listens ? live.pubsubOutput : live.normalOutput;
   }
 
-  /** Whether the client reads so slowly that commands with more replies should wait. */
-  get isBehind(): boolean {
-    const unread = this.replies.unreadLength;
-    const isLong =
-      unread > budgetLimits.unreadBytesMin &&
-      unread > Math.min(serverLimits.connectionOutputSoftMax, this.parts.budget.unreadBytesMax());
-    return (isLong || this.output.isUnmeasured) && this.link.hasInputRoom;
-  }
-
-  get queryBytes(): number {
-    return this.link.inputBytes;
-  }
-
-  get queryBufferBytes(): number {
-    return this.link.inputBufferBytes;
-  }
-
-  /** Size, in bytes, of the replies that the link has not taken yet. */
-  get waitingBytes(): number {
-    return this.replies.heldBytes;
-  }
-
-  get unreadBytes(): number {
-    return this.link.unsentBytes;
-  }
-
-  get outputBytes(): number {
-    return this.waitingBytes + this.unreadBytes;
-  }
-
   whenSent(done: (isSent: boolean) => void): void {
     if (this.link.whenSent === undefined) done(true);
     else this.link.whenSent(done);
   }
 
   // The budget of all clients
-
-  /** Size in bytes of all its commands, replies and messages, including shared ones. */
-  get totalBytes(): number {
-    const { link, session, memory } = this;
-    const input = link.inputBufferBytes + session.queuedBytes + memory.pendingBytes;
-    return input + Math.ceil(this.outputBytes);
-  }
-
-  /** Tells the budget what the client holds now. */
-  measure(): void {
-    const { link, output } = this;
-    const bytes = this.closed ? 0 : output.byteLength + link.unsentBytes;
-    const allocated = bytes === 0 ? 0 : output.allocatedBytes + (link.pieceBytes ?? 0);
-    this.memory.measure(this.pending, Math.max(bytes, allocated));
-  }
-
-  /** Called periodically. Also measures the streamed replies, which takes longer. */
-  checkMemory(): void {
-    const { output, memory } = this;
-    memory.unreadChecks = this.unreadBytes > 0 ? memory.unreadChecks + 1 : 0;
-    memory.streamedBytes = Math.ceil(output.heldBytes - output.byteLength);
-    this.measure();
-  }
 
   get isWaitingForNode(): boolean {
     return this.pending > 0 || this.stall === 'wait';
@@ -704,10 +600,6 @@ export class Client implements Origin, Subscriber, Recipient {
 
   get hasBacklog(): boolean {
     return this.replies.pushBytes > budgetLimits.unreadBytesMin;
-  }
-
-  get isWaitingForMemory(): boolean {
-    return this.memory.isWaiting || this.link.isWaitingForMemory === true;
   }
 
   memoryGranted(): void {
@@ -741,14 +633,14 @@ export class Client implements Origin, Subscriber, Recipient {
   flush(): void {
     this.isDirty = false;
     this.undeliveredBytes = 0;
-    if (this.closed) return this.measure();
+    if (this.closed) return this.buffers.measure();
     const { length } = this.output;
     this.link.send();
     this.memory.flushed(length, this.output.length);
-    this.measure();
+    this.buffers.measure();
     if (this.stall === null) this.link.next();
     else if (this.stall === 'drain' && this.pending === 0) this.resume();
-    else if (this.stall === 'unread' && !this.isBehind) this.resume();
+    else if (this.stall === 'unread' && !this.buffers.isBehind) this.resume();
     if (!this.isDirty && this.isOver) this.link.end();
   }
 
@@ -776,7 +668,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   /** Drops its unsent replies and all later ones. */
   discardReplies(): void {
-    this.hasLostReplies ||= this.outputBytes > 0;
+    this.hasLostReplies ||= this.buffers.outputBytes > 0;
     this.replies.close();
   }
 
@@ -787,7 +679,7 @@ export class Client implements Origin, Subscriber, Recipient {
     this.session.blocked?.end();
     this.link.close();
     this.memory.close();
-    this.measure();
+    this.buffers.measure();
     this.parts.onClose(this);
   }
 

@@ -6,7 +6,8 @@ import type { Group } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { PeriodicChecks } from '../periodic-checks.js';
-import { Client, type ClientLink, type ClientParts, type Endpoints } from './client.js';
+import { Client, type ClientParts } from './client.js';
+import type { ClientLink, Endpoints } from './client-link.js';
 import { isLocalAddress, protectedModeText } from './protected-mode.js';
 
 /** Accepts the connections of clients. */
@@ -177,7 +178,8 @@ export class Connections {
     for (const client of [...this.parts.clients.values()]) {
       const { pending, stall, listens } = client;
       const waits = pending > 0 || (stall !== null && stall !== 'unread') || listens;
-      if (!waits && !client.isWaitingForMemory && client.lastActiveMs < before) client.close();
+      if (!waits && !client.buffers.isWaitingForMemory && client.lastActiveMs < before)
+        client.close();
     }
   }
 }

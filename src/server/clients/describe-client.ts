@@ -30,7 +30,8 @@ export function flagsOf(client: Client, tracking: TrackingModes): string {
 }
 
 export function describeClient(client: Client, tracking: TrackingModes, nowMs: number): string {
-  const { session, subscriptions, lastSpec, unreadBytes } = client;
+  const { session, subscriptions, lastSpec } = client;
+  const { unreadBytes } = client.buffers;
   const seconds = (since: number) => Math.floor((nowMs - since) / 1000);
   const mode = tracking.modeOf(client);
   const fields: [string, string | number][] = [
@@ -49,16 +50,19 @@ export function describeClient(client: Client, tracking: TrackingModes, nowMs: n
     ['multi', session.queued === null ? -1 : session.queued.length],
     ['watch', session.transaction.watchCount],
     // As in Redis, a blocked client's command no longer counts as part of its buffer.
-    ['qbuf', session.blocked === null ? client.queryBufferBytes : client.queryBytes],
+    [
+      'qbuf',
+      session.blocked === null ? client.buffers.queryBufferBytes : client.buffers.queryBytes,
+    ],
     ['qbuf-free', 0],
     ['argv-mem', 0],
     ['multi-mem', session.queuedBytes],
     ['rbs', 0],
     ['rbp', 0],
-    ['obl', client.waitingBytes],
+    ['obl', client.buffers.waitingBytes],
     ['oll', 0],
     ['omem', unreadBytes],
-    ['tot-mem', client.totalBytes],
+    ['tot-mem', client.buffers.totalBytes],
     ['events', unreadBytes > 0 ? 'rw' : 'r'],
     ['cmd', lastSpec === null ? 'NULL' : fullName(lastSpec)],
     ['user', session.user.name],

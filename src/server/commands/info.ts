@@ -252,8 +252,8 @@ function clientStats(parts: InfoCommandParts): Fields {
     if (session.watchCount > 0) watching++;
     for (const name of session.transaction.watchedNames) watched.add(name);
     if (subscriptions.any) listening++;
-    mostInput = Math.max(mostInput, client.queryBytes);
-    mostOutput = Math.max(mostOutput, client.outputBytes);
+    mostInput = Math.max(mostInput, client.buffers.queryBytes);
+    mostOutput = Math.max(mostOutput, client.buffers.outputBytes);
   }
   return [
     ['connected_clients', clients.size],

@@ -43,7 +43,7 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
       reply.integer(
         other === undefined ? 0 : Math.max(0, Math.floor(clock.wallMs() - other.lastActiveMs)),
       );
-      if (hasBytes) reply.integer(other?.queryBufferBytes ?? 0);
+      if (hasBytes) reply.integer(other?.buffers.queryBufferBytes ?? 0);
     },
   );
 }
@@ -53,8 +53,8 @@ export function inputCommand({ clients, senders, clock }: InputCommandParts): Lo
  * state is `partial` if part of a command has arrived, and `idle` if no input is waiting.
  */
 function stateOf(client: Client): 'busy' | 'partial' | 'idle' {
-  const { pending, isReady, memory, unreadBytes, isLastInPipeline } = client;
+  const { pending, isReady, memory, buffers, isLastInPipeline } = client;
   const isHeldBack = memory.isWaiting || !memory.hasSpace;
-  if (pending > 0 || !isReady || isHeldBack || unreadBytes > 0) return 'busy';
+  if (pending > 0 || !isReady || isHeldBack || buffers.unreadBytes > 0) return 'busy';
   return isLastInPipeline ? 'idle' : 'partial';
 }

@@ -42,7 +42,7 @@ export function memoryStats({ report, stats, activeClients, budget }: MemoryPart
   // and leave them out of each client's total.
   let bytesOfClients = budget.pushes.bytes;
   for (const client of activeClients.values())
-    bytesOfClients += client.totalBytes - client.replies.pushBytes;
+    bytesOfClients += client.buffers.totalBytes - client.replies.pushBytes;
   return {
     used,
     reserved: reservedBytes(heap) - untouchedBytes,

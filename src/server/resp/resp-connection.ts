@@ -23,7 +23,8 @@ import type { ReplyMemory } from '../../resp/reply-memory.js';
 import { ReplyPiece } from '../../resp/reply-piece.js';
 import { pieceBytesOf } from '../../resp/reply-sink.js';
 import { RequestParser } from '../../resp/request-parser.js';
-import type { Client, ClientLink } from '../clients/client.js';
+import type { Client } from '../clients/client.js';
+import type { ClientLink } from '../clients/client-link.js';
 import type { Connections } from '../clients/connections.js';
 import { WaitingPushes } from '../clients/memory/waiting-pushes.js';
 import type { StreamedReplies } from '../clients/streamed-replies.js';
@@ -245,7 +246,8 @@ export class RespConnection implements ClientLink {
     this.adjustInput();
     // Once the held input is full, the commands must run even though the client isn't reading its
     // replies. The flush at the end of this event loop iteration resumes them.
-    if (this.client.stall === 'unread' && !this.client.isBehind) this.client.scheduleFlush();
+    if (this.client.stall === 'unread' && !this.client.buffers.isBehind)
+      this.client.scheduleFlush();
   }
 
   /**
@@ -369,8 +371,7 @@ export class RespConnection implements ClientLink {
       made.push(...output.takeParts());
     }
     this.write(this.writeLent(made, piece));
-    client.memory.unreadChecks = 0;
-    client.measure();
+    client.buffers.pieceSent();
   }
 
   get pieceBytes(): number {
@@ -440,7 +441,7 @@ export class RespConnection implements ClientLink {
     const { softBytes, softMs } = client.outputLimit;
     const unread = client.replies.unreadLength;
     const { connectionOutputHardMax: bytesMax } = serverLimits;
-    if (client.outputBytes > bytesMax)
+    if (client.buffers.outputBytes > bytesMax)
       client.closeAtOutputLimit(`its unread output exceeds ${bytesMax} bytes`);
     else if (softBytes === 0 || unread <= softBytes) this.overSoftSinceMs = 0;
     else if (this.overSoftSinceMs === 0) this.overSoftSinceMs = nowMs;

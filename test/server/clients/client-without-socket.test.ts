@@ -4,7 +4,7 @@
  */
 import { beforeEach, expect, it } from 'vitest';
 import type { Args } from '../../../src/resp/args.js';
-import type { ClientLink } from '../../../src/server/clients/client.js';
+import type { ClientLink } from '../../../src/server/clients/client-link.js';
 import type { Server } from '../../../src/server/server.js';
 import { type ScenarioNode, startCluster, startNode, until } from '../../harness/scenario/index.js';
 import { cutOff } from '../../harness/scenario/situations.js';

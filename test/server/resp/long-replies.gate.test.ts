@@ -91,7 +91,7 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
     await sendAll(client, encode('GET', 'key:0').repeat(commands));
     await until(() => seen(client).stall === 'unread');
     // The commands need less memory than their replies.
-    expect(seen(client).outputBytes).toBeLessThan(8 * serverLimits.connectionOutputSoftMax);
+    expect(seen(client).buffers.outputBytes).toBeLessThan(8 * serverLimits.connectionOutputSoftMax);
     await readAll(client, commands * (400 + '$400\r\n\r\n'.length));
     client.close();
   });
@@ -104,7 +104,9 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
     const part = 'x'.repeat(100_000);
     const commands = Math.ceil((1.2 * serverLimits.connectionUnreadInputMax) / part.length);
     await sendAll(client, encode('ECHO', part).repeat(commands) + encode('INCR', 'n'));
-    expect(seen(client).queryBytes).toBeLessThan(1.1 * serverLimits.connectionUnreadInputMax);
+    expect(seen(client).buffers.queryBytes).toBeLessThan(
+      1.1 * serverLimits.connectionUnreadInputMax,
+    );
     const bytes = commands * (part.length + '$100000\r\n\r\n'.length) + 4;
     expect(await readAll(client, bytes)).toMatch(/x\r\n:1\r\n$/);
     client.close();
@@ -121,7 +123,7 @@ describe('a client that does not read', () => {
     await fill(1, 1_000_000);
     const client = await silentClient();
     client.send(encode('GET', 'key:0').repeat(20) + encode('GET', 'key:0'));
-    await until(() => seen(client).isBehind);
+    await until(() => seen(client).buffers.isBehind);
     client.send(encode('INCR', 'n') + encode('PUBLISH', 'news', 'hello') + encode('INCR', 'n'));
     await listener.take('*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$5\r\nhello\r\n'.length);
     await eventually(() => node.command('GET', 'n'), '2');
@@ -242,10 +244,10 @@ describe('a long reply', () => {
     const keys = Array.from({ length: 50 }, (_, at) => `key:${at}`);
     client.send(encode('MGET', ...keys));
     await until(() => isReadLater());
-    const before = seen(client).outputBytes;
+    const before = seen(client).buffers.outputBytes;
     const other = await node.connect();
     expect(await other.ask(encode('DEL', ...keys), 5)).toBe(':50\r\n');
-    expect(seen(client).outputBytes - before).toBeGreaterThan(valueBytes);
+    expect(seen(client).buffers.outputBytes - before).toBeGreaterThan(valueBytes);
     for (const each of [client, other]) each.close();
   });
 });

@@ -189,7 +189,7 @@ describe('clients of I/O processes', () => {
     const commands = values.map((value, at) => encode('GET', `key:${at}`) + encode('ECHO', value));
     client.send(commands.join('').repeat(rounds));
     await waitFor('a full connection', () =>
-      clientsOf(node).some(({ isBehind }) => isBehind) ? true : null,
+      clientsOf(node).some(({ buffers }) => buffers.isBehind) ? true : null,
     );
     client.socket.resume();
     const expected = values.map((value) => `$${value.length}\r\n${value}\r\n`.repeat(2)).join('');
@@ -335,7 +335,7 @@ describe('an element for a client of an I/O process', () => {
     process.kill(pid, 'SIGSTOP');
     await push();
     const [client] = clientsOf(node);
-    await until(() => !client!.session.blocked && client!.waitingBytes === 0);
+    await until(() => !client!.session.blocked && client!.buffers.waitingBytes === 0);
     // A node that did not wait for the process would log the delivery before these writes.
     for (let write = 0; write < 10; write++) await producer.ask(encode('SET', 'other', '1'), 5);
   }

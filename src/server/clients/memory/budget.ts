@@ -1,10 +1,12 @@
 /**
  * Divides the memory budget that all of a node's clients share (`maxmemory-clients`) into pools.
  */
+
 import type { Group, GroupReport } from '../../../group/group.js';
 import type { LargeClient } from '../../../group/node-reports.js';
 import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
+import type { ClientBuffers } from '../client-buffers.js';
 import { ClientEviction, type EvictableClient, type EvictionParts } from './client-eviction.js';
 import { LeaderBacklog, type LeaderBacklogParts } from './leader-backlog.js';
 import { budgetLimits } from './limits.js';
@@ -18,9 +20,7 @@ const largestMax = 3;
 
 /** A client as the budget sees it. */
 interface BudgetedClient extends EvictableClient {
-  readonly totalBytes: number;
-  /** Measures what the client holds, and updates its accounts in the pools. */
-  checkMemory(): void;
+  readonly buffers: Pick<ClientBuffers, 'totalBytes' | 'check' | 'isWaitingForMemory'>;
 }
 
 export interface BudgetParts extends EvictionParts, LeaderBacklogParts {
@@ -97,7 +97,8 @@ export class ClientsBudget {
   /** The clients that hold the most memory, ignoring any that are within their fixed allowance. */
   get largest(): readonly LargeClient[] {
     const large: LargeClient[] = [];
-    for (const { id, address, session, totalBytes } of this.parts.activeClients.values()) {
+    for (const { id, address, session, buffers } of this.parts.activeClients.values()) {
+      const { totalBytes } = buffers;
       if (totalBytes <= budgetLimits.allowanceBytes) continue;
       large.push({ id, name: session.name, address, bytes: totalBytes });
     }
@@ -109,7 +110,7 @@ export class ClientsBudget {
 
   /** Called periodically. */
   check(): void {
-    for (const client of this.parts.clients.values()) client.checkMemory();
+    for (const client of this.parts.clients.values()) client.buffers.check();
     this.eviction.check();
     for (const pool of this.inputs) {
       for (const account of pool.stalled()) {

@@ -10,7 +10,7 @@ import type { Account, Uploader } from './pool.js';
 
 export interface EvictableClient extends Uploader {
   readonly lastActiveMs: number;
-  readonly isWaitingForMemory: boolean;
+  readonly buffers: { readonly isWaitingForMemory: boolean };
   readonly memory: Pick<ClientMemory, 'streamedBytes' | 'unreadChecks'>;
   readonly replies: { readonly pushBytes: number };
 }
@@ -110,7 +110,7 @@ export class ClientEviction {
   private checkReplies(): void {
     const idleSinceMs = this.parts.clock.wallMs() - budgetLimits.silentMsMin;
     const idle = this.largestBy(budgetLimits.silentChecksMin, (client) => {
-      const isSilent = client.lastActiveMs < idleSinceMs && !client.isWaitingForMemory;
+      const isSilent = client.lastActiveMs < idleSinceMs && !client.buffers.isWaitingForMemory;
       return isSilent ? client.memory.streamedBytes : 0;
     });
     let bytesOfOthers = idle.reduce((sum, { memory }) => sum + memory.streamedBytes, 0);

@@ -123,6 +123,12 @@ export class Pool {
     return true;
   }
 
+  /** Like reserve(), but `mustWait` doesn't hold the account back until it is released. */
+  reserveForReplies(account: Account, bytes: number, filled: number): boolean {
+    account.isForReplies = true;
+    return account.wanted === 0 && this.reserve(account, bytes, filled);
+  }
+
   private wait(account: Account, bytes: number): false {
     account.wanted = bytes;
     this.waiting.add(account);
@@ -137,6 +143,7 @@ export class Pool {
 
   /** Releases the account's reservation, or cancels its wait for one. */
   release(account: Account): void {
+    account.isForReplies = false;
     this.endReservation(account, false);
   }
 

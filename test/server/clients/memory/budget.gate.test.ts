@@ -123,7 +123,7 @@ describe('writers', () => {
     for (const client of clients) client.send(shortSet.repeat(100));
     await pass(500);
     for (const each of node.server.clients.values())
-      expect(each.queryBytes).toBeLessThanOrEqual(64 * KiB);
+      expect(each.buffers.queryBytes).toBeLessThanOrEqual(64 * KiB);
     node.disk.release();
     for (const client of clients) await expectText(client, '+OK\r\n'.repeat(100));
   });
