@@ -10,7 +10,7 @@ it('begins with the version of package.json, and covers the last release too', (
   expect(versions[0]).toBe(version);
   expect(versions).toHaveLength(2);
   for (const entry of changelog.split(/^## /m).slice(1)) {
-    expect(entry).toMatch(/\n\*\*(Added|Changed|Fixed)\*\*\n\n- /);
+    expect(entry).toMatch(/\n\*\*(New|Fixed)\*\*\n\n- /);
   }
 });
 
@@ -21,8 +21,9 @@ it('has the date of each release', () => {
   expect(dates).toEqual([...dates].sort().reverse());
 });
 
-it('begins each release with what users must do', () => {
+it('begins each release with what is new, and what most users must do', () => {
   for (const entry of changelog.split(/^## /m).slice(1)) {
-    expect(/^\*\*(.+)\*\*$/m.exec(entry)?.[1]).toBe('What you must do');
+    const titles = [...entry.matchAll(/^\*\*(.+)\*\*$/gm)].map(([, title]) => title);
+    expect(titles.slice(0, 2)).toEqual(['New', 'What you must do']);
   }
 });
