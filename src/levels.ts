@@ -327,6 +327,13 @@ const table = {
   memberTtls: 16,
   /** HSCAN of a small hash skips expired fields that haven't been removed yet. */
   scansSkipExpired: 16,
+  /**
+   * LMOVEM, ZMOVE and their relatives, SUNIONCARD, SDIFFCARD, HIMPORT, MAXCOUNT and MAXSIZE in
+   * stream reads, and EXEC's conditions.
+   */
+  redis812Commands: 16,
+  /** RESTORE turns template hashes into ordinary ones, and Roaring bitmaps into strings. */
+  redis812Payloads: 16,
 };
 
 /** The level of the cluster from which each feature or behavior is on. */

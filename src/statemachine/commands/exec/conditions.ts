@@ -73,7 +73,7 @@ export const conditionSpec: ReadSpec = {
     -3,
     {
       group: 'transactions',
-      level: Level.movesWhenFull,
+      level: Level.redis812Commands,
       summary: 'Decides whether a transaction runs.',
     },
     () => assert(false, 'a condition runs as a command'),

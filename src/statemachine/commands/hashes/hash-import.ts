@@ -52,7 +52,7 @@ export const hashImportSpec: WriteSpec = {
     -5,
     {
       group: 'hash',
-      level: Level.movesWhenFull,
+      level: Level.redis812Commands,
       flags: ['denyoom', 'noscript'],
       keys: { first: keyAt, last: keyAt, step: 1, uses: ['OW update'] },
       since: '8.10.0',

@@ -105,7 +105,7 @@ export const hashType: ValueType = {
     dumpHash(keyspace, open(keyspace, record), reply),
   dumpForValkey: (payload) => (isTimed(payload) ? payloadForValkey(payload) : null),
   dumpKinds: [...Object.values(Kind), ...templateKinds],
-  kindLevels: Object.fromEntries(templateKinds.map((kind) => [kind, Level.movesWhenFull])),
+  kindLevels: Object.fromEntries(templateKinds.map((kind) => [kind, Level.redis812Payloads])),
   restore: (payload, keyspace) =>
     newTree(keyspace, keyspace.collection(HashItems), (hash) =>
       restoreFields(hash, payload, keyspace),

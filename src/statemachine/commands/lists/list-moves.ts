@@ -93,7 +93,7 @@ function moveElements(context: ApplyContext, args: Args, reply: ReplySink, amoun
 
 const described = {
   group: 'list',
-  level: Level.movesWhenFull,
+  level: Level.redis812Commands,
   movesElements: true,
   keys: withKeyUses(twoKeys, 'RW access delete', 'RW insert'),
   since: '8.10.0',

@@ -52,7 +52,7 @@ const described = {
   flags: ['movablekeys'],
   syntax: 'numkeys key [key ...] [LIMIT limit]',
 } as const;
-const newer = { ...described, level: Level.movesWhenFull, since: '8.10.0', complexity: 'O(N)' };
+const newer = { ...described, level: Level.redis812Commands, since: '8.10.0', complexity: 'O(N)' };
 
 export const setCounts: readonly ReadSpec[] = [
   readSpec(

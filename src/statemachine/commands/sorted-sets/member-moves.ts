@@ -219,7 +219,7 @@ function zmovemember(context: ApplyContext, args: Args, reply: ReplySink): void 
 
 const described = {
   group: 'sorted-set',
-  level: Level.movesWhenFull,
+  level: Level.redis812Commands,
   flags: ['denyoom'],
   movesElements: true,
   keys: withKeyUses(twoKeys, 'RW access delete', 'RW update'),

@@ -86,7 +86,7 @@ export function readOptionsIn(
     } else if (args.is(at, 'NOACK')) {
       if (!isGroup) return onlyForGroups('NOACK');
       noAck = true;
-    } else if (more > 0 && isQuotaOption(args, at) && level >= Level.movesWhenFull) {
+    } else if (more > 0 && isQuotaOption(args, at) && level >= Level.redis812Commands) {
       const name = args.text(at).toUpperCase();
       const limit = integerAt(args, ++at);
       if (limit === null) return notAnInteger;
@@ -108,7 +108,7 @@ export function hasQuota({ totalMax, bytesMax }: ReadOptions): boolean {
 export function levelOfOptions(args: Args, command: 'xread' | 'xreadgroup'): number {
   const options = readOptionsIn(args, command);
   if (typeof options === 'string') return firstLevel;
-  if (hasQuota(options)) return Level.movesWhenFull;
+  if (hasQuota(options)) return Level.redis812Commands;
   return options.claimMs === null ? firstLevel : Level.redis8Options;
 }
 

@@ -97,7 +97,7 @@ export const stringType: ValueType = {
   encodingOf,
   dump,
   dumpKinds: [stringKind, bitmapKind],
-  kindLevels: { [bitmapKind]: Level.movesWhenFull },
+  kindLevels: { [bitmapKind]: Level.redis812Payloads },
   restore: (payload) => (payload.kind === bitmapKind ? readBitmap(payload) : payload.string()),
   restoredBytes: (payload) =>
     payload.kind === bitmapKind ? Math.max(0, payload.length()) : payload.stringBytes(),
