@@ -8,7 +8,10 @@ import type { ReplyQueue } from './reply-queue.js';
 interface Holder {
   readonly replies: ReplyQueue;
   readonly memory: ClientMemory;
-  readonly session: { readonly queuedBytes: number; readonly fieldsets: { readonly bytes: number } };
+  readonly session: {
+    readonly queuedBytes: number;
+    readonly fieldsets: { readonly bytes: number };
+  };
   readonly pending: number;
   readonly closed: boolean;
 }

@@ -66,8 +66,7 @@ export const notices = {
     'cache. Only `cluster status` reports this.',
   'leftover-restore':
     'A member still has `restore-from`. If all disks are lost, that backup may be restored again.',
-  'small-disk':
-    "A node's [disk](disk.md) can't hold two snapshots of a full cache.",
+  'small-disk': "A node's [disk](disk.md) can't hold two snapshots of a full cache.",
   'missing-link':
     'A [former home](../scale/regions.md#move-the-home) has stale keys and no link back.',
   'unwatched-prefix':
