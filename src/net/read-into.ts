@@ -23,13 +23,18 @@ export class ReadBuffer {
 
   /** Returns the option `onread` of node:net for an outgoing socket. */
   onread(receive: Receive) {
+    const deliver = this.delivering(receive);
     const callback = (bytes: number) => {
-      const read = this.buffer.subarray(0, bytes);
-      if (this.around === null) receive(read);
-      else this.around(() => receive(read));
+      deliver(this.buffer.subarray(0, bytes));
       return true;
     };
     return { buffer: this.buffer, callback };
+  }
+
+  /** Applies `around`, which sockets that can't use the buffer need too. */
+  delivering(receive: Receive): Receive {
+    const { around } = this;
+    return around === null ? receive : (bytes) => around(() => receive(bytes));
   }
 }
 
@@ -51,7 +56,7 @@ export function intoBuffer(
 ): Socket {
   const handle = accepted._handle;
   if (isEncrypted(accepted) || handle === undefined || handle === null)
-    return readItself(accepted, receive);
+    return readItself(accepted, buffer.delivering(receive));
   accepted._handle = null;
   accepted.destroy();
   return new Socket({ handle, allowHalfOpen, onread: buffer.onread(receive) } as object);

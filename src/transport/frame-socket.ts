@@ -172,10 +172,13 @@ export class FrameSocket {
     if (!isAll && !this.#closed) this.#stream(partsAfter(parts, sent));
   }
 
+  /** With TLS, every write comes here, so only parts that have to wait for others are copied. */
   #stream(parts: readonly Uint8Array[]): void {
-    this.#socket.cork();
-    for (const part of parts) this.#socket.write(outsidePool(part), lendBytes(part));
-    this.#socket.uncork();
+    const socket = this.#socket;
+    const mustWait = socket.writableLength > 0;
+    if (parts.length > 1) socket.cork();
+    for (const part of parts) socket.write(mustWait ? outsidePool(part) : part, lendBytes(part));
+    if (parts.length > 1) socket.uncork();
   }
 
   /**
