@@ -29,7 +29,6 @@ const systemSimulations = ['test/system/cluster/sim/**/*.test.ts'];
 const parallel = ['test/system/**/*.parallel.test.ts'];
 const concurrent = [...systemSimulations, ...computing, ...parallel];
 const system = ['test/system/**/*.test.ts'];
-const soak = ['test/soak/**/*.test.ts'];
 const vm = ['test/vm/**/*.test.ts'];
 /**
  * The other files share processes, and so load all modules once, not once per file. What a test
@@ -81,9 +80,6 @@ const quick = (name: string, include: string[], exclude: string[] = []): Options
   ],
 });
 
-/** Returns the options of a tier whose files run one at a time, after those of earlier tiers. */
-const oneAtATime = (groupOrder: number) => ({ ...shared, maxWorkers: 1, sequence: { groupOrder } });
-
 const fromSource = (test: Options): Project => ({ extends: true, test });
 
 /** In other runs, dist may be stale. */
@@ -108,13 +104,14 @@ if (process.env.IO_PROCESSES) process.env.TGCACHE_IO_PROCESSES = process.env.IO_
 
 const longTimeoutMs = 900_000;
 
-const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
+/** These files run one at a time, after all others. */
+const alone = { ...shared, maxWorkers: 1, sequence: { groupOrder: 2 }, testTimeout: longTimeoutMs };
 const together = { ...alone, maxWorkers: usesBuild ? maxWorkers : 1, sequence: { groupOrder: 1 } };
 /** The full sizes put more load on their nodes, and so run one at a time. */
 const withRealNodes = isFullSize ? alone : together;
 const inVirtualTime = { ...together, execArgv: [...rareCollections, quietTags] };
 
-const elsewhere = [...isolated, ...core, ...simulations, ...system, ...soak, ...vm];
+const elsewhere = [...isolated, ...core, ...simulations, ...system, ...vm];
 
 /** Only `npm run test:vm` can run these, because it prepares the guest and its network. */
 const inGuest = fromSource({
@@ -160,7 +157,6 @@ export default defineConfig({
       // Their harnesses find programs and pages beside their source.
       fromSource({ name: 'system-parallel', include: parallel, ...withRealNodes }),
       fromSource({ name: 'system', include: system, exclude: concurrent, ...alone }),
-      fromSource({ name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs }),
       ...(form === 'vm' ? [inGuest] : []),
     ],
   },

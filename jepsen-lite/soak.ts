@@ -43,20 +43,20 @@ const program = new Command('soak')
   .option('--seed <N>', 'first seed of the simulator; choices of the nemeses', above0, 1)
   .option('--workers <N>', 'processes of the simulator', above0, workersUsual)
   .option('--patient', 'print durations without checking them')
-  .option('--no-tests', 'leave out test/soak and the long form of the other tests')
+  .option('--no-tests', 'leave out test/system and the long form of the other tests')
   .option('--dir <OUT>', 'keep all histories there')
   .option('--json <FILE>', 'write the statistics of each nemesis to this file');
 for (const option of choiceOptions()) program.addOption(option);
 program.parse();
 
 /**
- * Runs test/soak, followed by the full size of every other test that has one, and returns whether
+ * Runs test/system, followed by the full size of every other test that has one, and returns whether
  * all have passed. Some need an idle machine, so nothing else runs meanwhile.
  */
 function runLongTests(): boolean {
   const cwd = fileURLToPath(new URL('../../', import.meta.url));
   const releaseCheck = compiled('test/harness/tiers/release.js');
-  const runs = ['test/soak', '--full-size'].map((selection) =>
+  const runs = ['test/system', '--full-size'].map((selection) =>
     spawnSync(process.execPath, [releaseCheck, selection], { cwd, stdio: 'inherit' }),
   );
   return runs.every(({ status }) => status === 0);

@@ -12,18 +12,18 @@ const files = projectFiles(fileURLToPath(root), 'test')
 
 /** Whether the folder of this file, without its tier, exists in src or beside it. */
 function followsSource(file: string): boolean {
-  const folder = path.posix.dirname(file.replace(/^(system|soak|vm)\//, ''));
+  const folder = path.posix.dirname(file.replace(/^(system|vm)\//, ''));
   return [`src/${folder}`, folder].some((each) => existsSync(new URL(each, root)));
 }
 
 it('each test follows its source, unless it is about a whole cluster or a harness', () => {
-  const others = /^(harness|((system|soak)\/)?cluster)\//;
+  const others = /^(harness|(system\/)?cluster)\//;
   const tests = files.filter((name) => name.endsWith('.test.ts') && !others.test(name));
   expect(tests.filter((name) => !followsSource(name))).toEqual([]);
 });
 
 it('only the rules about the repository lie at the top of a tier', () => {
-  const loose = files.filter((name) => /^((system|soak|vm)\/)?[^/]+$/.test(name));
+  const loose = files.filter((name) => /^((system|vm)\/)?[^/]+$/.test(name));
   expect(loose.sort()).toEqual([
     'layout.test.ts',
     'requirements.isolated.test.ts',

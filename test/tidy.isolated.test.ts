@@ -489,7 +489,7 @@ describe('imports', () => {
     const checkers = /^jepsen-lite\/(judge|recorder|job-history|search|states)$/;
     const workloads = /^bench\/(hits\/|memory\/|throughput\/stalls\/long-commands$)/;
     // This test runs whole jepsen-lite phases against near caches.
-    const runsPhases = 'test/system/client/promise.test.ts';
+    const runsPhases = 'test/system/client/promise.slow.test.ts';
     const wrong = inFolder('test')
       .filter(({ name }) => !tools.test(name) && name !== runsPhases)
       .flatMap((file) =>

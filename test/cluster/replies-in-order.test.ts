@@ -260,7 +260,7 @@ it('replies are correct and in order, however slowly clients read', async () => 
   await cluster.equalDigest();
 });
 
-// test/soak/cluster/long-arguments.test.ts checks that the leader is not busy with it for long.
+// system/cluster/long-arguments.slow.test.ts checks that the leader isn't busy with it for long.
 describe('a long argument', () => {
   it('MONITOR shows it completely', { tags: 'release' }, async () => {
     const leader = cluster.leader;

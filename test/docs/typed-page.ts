@@ -24,7 +24,7 @@ export function commandsOf(block: string): string[] {
 
 /**
  * Hands out the commands in the `bash` blocks of a page, and knows which ones were not taken. Those
- * in `sh` blocks need only a cluster, and test/system/examples/manual.test.ts runs them.
+ * in `sh` blocks need only a cluster, and test/system/examples/manual.slow.test.ts runs them.
  */
 export class TypedPage {
   readonly untaken: string[];

@@ -1,7 +1,7 @@
 /**
  * Every command on the pages for installing, moving and production stands where a test runs it: in
  * a block of `sh` or `bash`. The tests of the `bash` blocks fail if they have left one out. They
- * are .ci/install.mjs, and moving.test.ts and production.test.ts in test/system/examples.
+ * are .ci/install.mjs, and moving.slow.test.ts and production.slow.test.ts in test/system/examples.
  */
 import { describe, expect, it } from 'vitest';
 import { nextSteps } from '../../cmd/restore.js';

@@ -1,4 +1,4 @@
-/** Runs the first seeds. test/system/cluster/sim/seeds.gate.test.ts runs others. */
+/** Runs the first seeds. test/system/cluster/sim/seeds.test.ts runs others. */
 import { expect, it } from 'vitest';
 import { workloadNames } from '../../harness/sim/profile.js';
 import { testSeeds } from '../../harness/sim/test-seeds.js';

@@ -88,7 +88,7 @@ function sameReply(command: Command, theirs: Reply, ours: Reply, skewMs: number)
 }
 
 /**
- * In Redis, the fields of a hash have no order after it once had a long one. hash-type.test.ts
+ * In Redis, the fields of a hash have no order after it once had a long one. hash-type.slow.test.ts
  * compares the order of others.
  */
 const unordered = new Set('keys hgetall hkeys hvals smembers sinter sunion sdiff spop'.split(' '));

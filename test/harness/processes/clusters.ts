@@ -16,8 +16,8 @@ const patient = { TGCACHE_ELECTION_TIMEOUT_MS: '5000' };
 
 /**
  * The default election timeout, for clusters whose leader is paused or cut off, and for tests that
- * show that a leader is never too slow to remain one. The latter belong to test/soak, because a
- * machine that gives it no processor time for a second has the same effect.
+ * show that a leader is never too slow to remain one. The latter belong to the release check,
+ * because a machine that gives it no processor time for a second has the same effect.
  */
 export const defaultElections = 'election-timeout-ms=1000';
 

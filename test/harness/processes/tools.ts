@@ -144,7 +144,7 @@ const tools = {
   mmdebstrap: ['.ci/tools --vm', 'mmdebstrap', '--version'],
   ssh: ['.ci/tools --vm', 'ssh', '-V'],
   coredns: ['.ci/tools --vm', 'test', '-x', coreDns],
-  // Only test/soak and `npm run queues` need the following ones.
+  // Only the release check and `npm run queues` need the following ones.
   root: ['run the tests as root', 'sh', '-c', '[ $(id -u) = 0 ]'],
   pip: [apt('python3-pip'), pipPython, '-m', 'pip', '--version'],
   'new-redis-py': ["pip install 'redis>=7'", pipPython, '-c', 'import redis.maint_notifications'],

@@ -14,15 +14,10 @@ const locations: Readonly<Record<string, readonly string[]>> = {
   data: under('system/', 'features', 'move', 'statemachine', 'storage'),
   nodes: ['test/system'],
   clients: under('system/', 'client', 'cluster/clients', 'relay'),
-  upgrades: [
-    'test/system/cluster/upgrade',
-    ...under('soak/cluster/', 'upgrade-shards', 'upgrade-with-lease'),
-  ],
+  upgrades: under('system/cluster/', 'upgrade', 'upgrade-shards', 'upgrade-with-lease'),
   manual: under('system/', 'examples'),
   console: under('system/', 'web'),
   platforms: [installScript, 'test/system/cluster/platforms'],
-  failovers: under('soak/', 'client', 'cluster/clients', 'examples', 'server'),
-  load: ['test/soak'],
 };
 
 export const partNames = Object.keys(locations);

@@ -6,16 +6,15 @@ import { projectFiles } from '../project-files.js';
 export type Tier = 'quick' | 'slow' | 'system' | 'release' | 'vm';
 
 export function tierOf(file: string): Tier {
-  const isInGate = path.posix.basename(file).includes('.gate.');
+  const isSlow = path.posix.basename(file).includes('.slow.');
   if (file.startsWith('test/vm/')) return 'vm';
-  if (file.startsWith('test/soak/')) return 'release';
-  if (file.startsWith('test/system/')) return isInGate ? 'system' : 'release';
-  return isInGate ? 'slow' : 'quick';
+  if (file.startsWith('test/system/')) return isSlow ? 'release' : 'system';
+  return isSlow ? 'slow' : 'quick';
 }
 
-/** Removes the extension and the suffixes, so `a/b.gate.parallel.test.ts` becomes `a/b`. */
+/** Removes the extension and the suffixes, so `a/b.slow.parallel.test.ts` becomes `a/b`. */
 export function bareName(file: string): string {
-  return file.replace(/((\.gate)?(\.isolated|\.compute|\.parallel)?\.test)?\.ts$/, '');
+  return file.replace(/((\.slow)?(\.isolated|\.compute|\.parallel)?\.test)?\.ts$/, '');
 }
 
 /** Returns each test file's source, by its path from the repository's `root`. */
@@ -37,7 +36,7 @@ export function isAt(file: string, location: string): boolean {
  */
 export function filesAt(files: readonly string[], given: string): string[] {
   const location = bareName(path.posix.normalize(given)).replace(/^src\/|\/$/g, '');
-  const roots = ['', 'test/', 'test/system/', 'test/soak/'];
+  const roots = ['', 'test/', 'test/system/'];
   const found = files.filter((file) => roots.some((root) => isAt(file, root + location)));
   if (found.length === 0) throw new Error(`${given} is not a part, and has no tests`);
   return found;

@@ -1,4 +1,4 @@
-"""Runs the races of recipes.test.ts on one Django cache backend, and prints the outcomes."""
+"""Runs the races of recipes.slow.test.ts on one Django cache backend, and prints the outcomes."""
 import asyncio
 import json
 import sys

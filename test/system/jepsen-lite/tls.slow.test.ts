@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { NodeCertificates } from '../../harness/processes/node-certificates.js';
 import { needs } from '../../harness/processes/tools.js';
-import { run, usualRound } from '../../system/jepsen-lite/rounds.js';
+import { run, usualRound } from './rounds.js';
 
 it('a round with TLS between the nodes finds nothing', async () => {
   needs('root', 'ip');

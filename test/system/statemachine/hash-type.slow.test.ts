@@ -1,6 +1,6 @@
 /**
  * Hashes beside Redis: the order of their fields, payloads of DUMP in both directions, encodings,
- * and what moves along with a key. redis-differential.gate.test.ts compares all commands.
+ * and what moves along with a key. redis-differential.test.ts compares all commands.
  */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

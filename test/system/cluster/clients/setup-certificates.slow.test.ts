@@ -11,7 +11,7 @@ import {
   needs,
   python,
 } from '../../../harness/processes/tools.js';
-import { Machine, openNetwork } from '../../../system/examples/machines.js';
+import { Machine, openNetwork } from '../../examples/machines.js';
 
 const programs = `${root}/test/harness/clients/verified`;
 /** The client has to discover the leader, because this is a follower. */

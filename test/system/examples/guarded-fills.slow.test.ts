@@ -1,4 +1,4 @@
-/** The example of guarded fills in Python. That in Go needs a compiler, and is in test/soak. */
+/** The example of guarded fills in Python. */
 import { it } from 'vitest';
 import { needs, python } from '../../harness/processes/tools.js';
 import { expectGuardedFills } from './guarded-fills.js';

@@ -14,7 +14,7 @@ import { waitFor } from '../../harness/processes/clusters.js';
 import { ClientProject } from './client-project.js';
 import { installAndWatch, Shop, sharedServer, update } from './postgres/shop.js';
 
-/** The manual states these ranges. `connect()` is covered by client-package.test.ts. */
+/** The manual states these ranges. `connect()` is covered by client-package.slow.test.ts. */
 const versions = {
   // From 5.3.0 to 5.5.1, Keyv's hasMany only works if the store has its own.
   keyv: ['5.0.0', '5.3.0', '5.4.0', '5.5.1', '5.5.2', '5', '6.1.0', '6'],

@@ -1,6 +1,6 @@
 /**
  * Backs up three real shards while clients write, and restores the last backup alongside them.
- * test/features/shard-backups/waiting-writes.gate.test.ts checks how long the writes wait.
+ * test/features/shard-backups/waiting-writes.slow.test.ts checks how long the writes wait.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

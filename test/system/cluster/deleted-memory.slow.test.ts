@@ -1,6 +1,6 @@
 /**
  * A client replaces or deletes large values as fast as it can, with every write that does so, and
- * the processes stay small. ../statemachine/deleted-memory.compute.test.ts does it without nodes.
+ * the processes stay small. A test of this name in ../statemachine does it without nodes.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';

@@ -10,7 +10,7 @@ import type { ShardsReport } from '../../../src/admin/shards/shards.js';
 import { slotsText } from '../../../src/admin/shards/slot-lists.js';
 import { newestLevel } from '../../../src/levels.js';
 import { program, type TestCluster, waitFor } from '../../harness/processes/clusters.js';
-import { programOf, VersionedCluster } from '../../system/cluster/upgrade/versions.js';
+import { programOf, VersionedCluster } from './upgrade/versions.js';
 
 const [writers, countersOfWriter] = [4, 250];
 

@@ -1,7 +1,7 @@
 /** The example of guarded fills in Go. */
 import { it } from 'vitest';
 import { needs } from '../../harness/processes/tools.js';
-import { expectGuardedFills } from '../../system/examples/guarded-fills.js';
+import { expectGuardedFills } from './guarded-fills.js';
 
 it('go-redis keeps no invalidated row, also through a failover', async () => {
   needs('go');

@@ -5,7 +5,7 @@ import { judge } from '../../../jepsen-lite/judge.js';
 import { Recorder } from '../../../jepsen-lite/recorder.js';
 import { newestLevel } from '../../../src/levels.js';
 import { type TestCluster, waitFor } from '../../harness/processes/clusters.js';
-import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
+import { VersionedCluster } from './upgrade/versions.js';
 
 let cluster: VersionedCluster;
 afterEach(() => cluster.nodes.destroy());

@@ -45,7 +45,7 @@ async function startShops() {
   const node = await startNode();
   const db = createDatabase();
   const warn = vi.fn();
-  // The first block is a program of its own, which client-package.test.ts runs.
+  // The first block is a program of its own, which client-package.slow.test.ts runs.
   const [, ...blocks] = blocksOf(page, 'js');
   const source = `${blocks.slice(0, -1).join('')} async function shutDown() { ${blocks.at(-1)} }`
     .replace(/import (.*) from 'tgcache-client'/, 'const $1 = library')

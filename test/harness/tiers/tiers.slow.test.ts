@@ -34,10 +34,10 @@ it('each test file belongs to a tier, whose command runs it once', async () => {
 
 it('file names have only the suffixes that apply in their directory', () => {
   const allowed = (file: string) => {
-    if (/^test\/(soak|vm)\//.test(file)) return /^$/;
-    if (file.startsWith('test/system/cluster/sim/')) return /^(\.gate)?$/;
-    if (file.startsWith('test/system/')) return /^(\.gate)?(\.compute|\.parallel)?$/;
-    return /^(\.gate)?(\.isolated)?$/;
+    if (file.startsWith('test/vm/')) return /^$/;
+    if (file.startsWith('test/system/cluster/sim/')) return /^(\.slow)?$/;
+    if (file.startsWith('test/system/')) return /^(\.slow)?(\.compute|\.parallel)?$/;
+    return /^(\.slow)?(\.isolated)?$/;
   };
   const suffixesOf = (file: string) => path.basename(file, '.test.ts').replace(/^[^.]*/, '');
   expect(files.filter((file) => !allowed(file).test(suffixesOf(file)))).toEqual([]);
@@ -72,7 +72,7 @@ it('a run says what it has left out', () => {
 });
 
 it('a folder selects its tests in all tiers', () => {
-  const some = ['a/x', 'system/a/y.gate.parallel', 'soak/a/b/z', 'ab/x'].map(
+  const some = ['a/x', 'system/a/y.slow.parallel', 'system/a/b/z', 'ab/x'].map(
     (name) => `test/${name}.test.ts`,
   );
   expect(selectFiles(some, [])).toEqual(some);
@@ -91,7 +91,7 @@ it("every part has files, and a part's name isn't also a directory's", () => {
 });
 
 it('a test has a full size if it or one of its helpers chooses one', () => {
-  const some = ['raft/scenarios', 'client/near/seeds.gate', 'layout'];
+  const some = ['raft/scenarios', 'client/near/seeds.slow', 'layout'];
   const found = some.map((name) => hasFullSize(root, `test/${name}.test.ts`));
   expect(found).toEqual([true, true, false]);
 });

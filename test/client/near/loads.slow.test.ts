@@ -1,5 +1,5 @@
 /**
- * Single stories of `getOrLoad`. seeds.gate.test.ts checks the same rules with drawn calls and
+ * Single stories of `getOrLoad`. seeds.slow.test.ts checks the same rules with drawn calls and
  * options.
  */
 

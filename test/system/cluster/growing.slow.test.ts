@@ -19,7 +19,7 @@ import { newRedisPyCluster } from '../../harness/clients/redis-py-kinds.js';
 import { springBoot, textsAt } from '../../harness/clients/web-programs.js';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
-import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
+import { VersionedCluster } from './upgrade/versions.js';
 
 const [keys, atOnce] = [1_000_000, 5000];
 const writes = [

@@ -1,4 +1,4 @@
-/** Imports and comparisons in situations that generated-moves.parallel.test.ts does not reach. */
+/** Imports and comparisons that generated-moves.slow.parallel.test.ts doesn't reach. */
 
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
  * A client may replace or delete large values as fast as it can, and memory does not grow.
- * ../cluster/deleted-memory.test.ts does the same with real nodes.
+ * ../cluster/deleted-memory.slow.test.ts does the same with real nodes.
  */
 import { describe, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
