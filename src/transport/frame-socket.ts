@@ -172,13 +172,16 @@ export class FrameSocket {
     if (!isAll && !this.#closed) this.#stream(partsAfter(parts, sent));
   }
 
-  /** With TLS, every write comes here, so only parts that have to wait for others are copied. */
   #stream(parts: readonly Uint8Array[]): void {
     const socket = this.#socket;
-    const mustWait = socket.writableLength > 0;
-    if (parts.length > 1) socket.cork();
-    for (const part of parts) socket.write(mustWait ? outsidePool(part) : part, lendBytes(part));
-    if (parts.length > 1) socket.uncork();
+    // With TLS, this is the usual case. It pins one pool at most, so a copy isn't worth its time.
+    if (parts.length === 1 && socket.writableLength === 0) {
+      socket.write(parts[0]!, lendBytes(parts[0]!));
+      return;
+    }
+    socket.cork();
+    for (const part of parts) socket.write(outsidePool(part), lendBytes(part));
+    socket.uncork();
   }
 
   /**
