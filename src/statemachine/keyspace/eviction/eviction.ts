@@ -92,6 +92,8 @@ export interface MissObserver {
 export interface EvictionPolicy {
   /** Null if misses do not matter to this policy. */
   readonly misses: MissObserver | null;
+  /** True if the policy reports each key's number of uses. */
+  readonly countsUses: boolean;
   /** A new key has its record, value and due time. The policy adds it to a queue. */
   inserted(record: number): void;
   /** The key was used. */
@@ -124,6 +126,10 @@ export interface EvictionPolicy {
   evicting(record: number): void;
   /** Returns true if any key could be evicted. */
   canEvict(): boolean;
+  /** Returns true if this key could ever be evicted. */
+  mayEvict(record: number): boolean;
+  /** Returns false if so many keys can't be evicted that new data must be refused. */
+  admitsWrites(): boolean;
   /** Returns true if a use would affect the key, so that a node only reports such touches. */
   wantsTouch(record: number): boolean;
 }

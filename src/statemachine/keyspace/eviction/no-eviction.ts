@@ -10,6 +10,7 @@ import type { TlruPolicy } from './tlru.js';
 
 export class NoEvictionPolicy implements EvictionPolicy {
   readonly misses = null;
+  readonly countsUses = false;
 
   /** `queues` is the TLRU policy that keeps the queues up to date. */
   constructor(private readonly queues: TlruPolicy) {}
@@ -50,6 +51,14 @@ export class NoEvictionPolicy implements EvictionPolicy {
 
   canEvict(): boolean {
     return false;
+  }
+
+  mayEvict(_record: number): boolean {
+    return false;
+  }
+
+  admitsWrites(): boolean {
+    return true;
   }
 
   /** Nothing is evicted, so nodes needn't report which keys their clients read. */

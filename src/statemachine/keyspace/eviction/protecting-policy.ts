@@ -23,6 +23,10 @@ export class ProtectingPolicy implements EvictionPolicy {
     return this.policy.misses;
   }
 
+  get countsUses(): boolean {
+    return this.policy.countsUses;
+  }
+
   inserted(record: number): void {
     const reason = this.reasonFor(record);
     if (reason === Protection.none) this.policy.inserted(record);
@@ -103,6 +107,14 @@ export class ProtectingPolicy implements EvictionPolicy {
     if (!this.policy.canEvict()) return false;
     if (header.nums[Num.protectedKeys] === 0 || this.isSweeping) return true;
     return probation.count + main.count + heap.count > 0;
+  }
+
+  mayEvict(record: number): boolean {
+    return !this.isProtected(record) && this.policy.mayEvict(record);
+  }
+
+  admitsWrites(): boolean {
+    return this.policy.admitsWrites();
   }
 
   wantsTouch(record: number): boolean {

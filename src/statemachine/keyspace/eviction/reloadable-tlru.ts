@@ -6,13 +6,10 @@ import { Int } from '../memory/header.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import type { ProtectedNames } from './protected-names.js';
 import { TlruPolicy } from './tlru.js';
+import { staysFull } from './unevictable.js';
 
 /** Returns true if the key is marked as reloadable, or a setting says that its name is. */
-export function isReloadableKey(
-  state: KeyspaceState,
-  names: ProtectedNames,
-  record: number,
-): boolean {
+function isReloadableKey(state: KeyspaceState, names: ProtectedNames, record: number): boolean {
   if (state.records.isMarkedReloadable(record)) return true;
   if (!names.hasReloadableNames) return false;
   // A key's name is stored just before its value.
@@ -42,6 +39,14 @@ export class ReloadableTlruPolicy extends TlruPolicy {
     const { header, probation, main } = this.state;
     // A running sweep may still find reloadable keys.
     return probation.count + main.count > 0 || header.ints[Int.sweepAt]! >= 0;
+  }
+
+  /**
+   * Fills can keep a few reloadable keys in a cache that the other keys have already filled. If
+   * that were enough to admit writes, those other keys could grow without limit.
+   */
+  override admitsWrites(): boolean {
+    return !staysFull(this.state, 'reloadable-tlru');
   }
 
   protected override isPersistent(record: number): boolean {

@@ -13,6 +13,7 @@ import type { EvictionPolicy, Previewed } from './eviction.js';
 
 export class DuePolicy implements EvictionPolicy {
   readonly misses = null;
+  readonly countsUses = false;
 
   constructor(protected readonly state: KeyspaceState) {}
 
@@ -106,6 +107,14 @@ export class DuePolicy implements EvictionPolicy {
 
   canEvict(): boolean {
     return this.state.header.ints[Int.size]! > 0;
+  }
+
+  mayEvict(_record: number): boolean {
+    return true;
+  }
+
+  admitsWrites(): boolean {
+    return true;
   }
 
   /** For a key with a due time, a use only breaks ties, which isn't worth logging. */

@@ -36,6 +36,7 @@ import {
 } from './tlru-rules.js';
 
 export class TlruPolicy implements EvictionPolicy, MissObserver {
+  readonly countsUses = true;
   /** True if the policy may only evict keys with a TTL. */
   protected readonly volatileOnly: boolean;
 
@@ -184,6 +185,14 @@ export class TlruPolicy implements EvictionPolicy, MissObserver {
   canEvict(): boolean {
     const { ints } = this.state.header;
     return ints[this.volatileOnly ? Int.keysWithTtl : Int.size]! > 0;
+  }
+
+  mayEvict(record: number): boolean {
+    return !this.isPersistent(record);
+  }
+
+  admitsWrites(): boolean {
+    return true;
   }
 
   wantsTouch(record: number): boolean {

@@ -44,6 +44,10 @@ export class VolatileTtlPolicy extends DuePolicy {
     return this.state.header.ints[Int.keysWithTtl]! > 0;
   }
 
+  override mayEvict(record: number): boolean {
+    return this.state.records.hasDue(record);
+  }
+
   /** Reads don't affect which key expires first, so they needn't be logged. */
   override wantsTouch(): boolean {
     return false;
