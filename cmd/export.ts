@@ -2,8 +2,8 @@
 
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { shardNameAt } from '../src/admin/shards/one-shard.js';
+import { exportRdb, lostKeysText } from '../src/move/export/cluster-rdb.js';
 import { exportLive } from '../src/move/export/live-export.js';
-import { lostKeysText, readRdb } from '../src/move/export/read-rdb.js';
 import { readShardsRdb } from '../src/move/export/shards-rdb.js';
 import type { TargetName } from '../src/move/rdb/targets.js';
 import { Verdict } from '../src/move/verdict/verdict.js';
@@ -33,7 +33,7 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   if (options.allShards) return exportShards(file, options, target);
   const request = { nodes: nodesOf(options), operator: terminal(), target };
   const verdict = new Verdict(say);
-  const { index, keys, indexes } = await readRdb(request, verdict, outputOf(file).write);
+  const { index, keys, indexes } = await exportRdb(request, verdict, outputOf(file).write);
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
   say(`Exported ${keys} keys for ${target} (log index ${index})`);
   const shard = await shardNameAt(nodesOf(options));

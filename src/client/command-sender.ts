@@ -9,7 +9,7 @@ import { monotonicMs } from './clock.js';
 import { ClusterMap, shardsIn } from './connect/cluster-map.js';
 import { type ConnectionSettings, identityAt, type NodeClient } from './connect/connection.js';
 import type { ClusterIdentity } from './connect/identity.js';
-import { Operation, type RetryPolicy } from './connect/operation.js';
+import { Operation, type Resend } from './connect/operation.js';
 import {
   type Command,
   codeOf,
@@ -60,18 +60,18 @@ export class CommandSender {
   }
 
   read(command: Command): Promise<Reply> {
-    return this.send(command, 'again');
+    return this.send(command, 'unchanged');
   }
 
   write(command: Command): Promise<Reply> {
-    return this.send(command, 'once');
+    return this.send(command, 'numbered');
   }
 
-  private send(command: Command, repeat: RetryPolicy): Promise<Reply> {
+  private send(command: Command, resend: Resend): Promise<Reply> {
     const { driver, router } = this;
     // A closed client rejects the command with its own error.
     if (router === null || !driver.isOpen) return driver.send(command);
-    const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
+    const kind = { name: String(command[0]).toLowerCase(), resend, mayBlock: false };
     const deadlineMs = monotonicMs() + timeoutMsOf(driver);
     const reply = router.spread(command, (words, to) => {
       const send: Operation['send'] = (connection, attempt) =>

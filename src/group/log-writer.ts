@@ -9,7 +9,8 @@ import { type Reply, ReplyReader } from '../resp/reply.js';
 import { ReplyBuffer } from '../resp/reply-buffer.js';
 import { commandOfAll, type Word } from '../resp/words.js';
 import type { KeyspaceSpec } from '../statemachine/api/specs.js';
-import type { Operations, Origin, Refusal } from './group.js';
+import type { Operations, Refusal } from './group.js';
+import type { Origin } from './origin.js';
 import { isTransient } from './refusals.js';
 
 const retryMs = 20;

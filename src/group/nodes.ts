@@ -1,6 +1,7 @@
 /** Describes the cluster's nodes to Redis clients: their roles, IDs and usable addresses. */
 import { createHash } from 'node:crypto';
-import type { ClusterNode, Group, NodeAddress } from './group.js';
+import type { ClusterNode, NodeAddress } from './cluster-node.js';
+import type { Group } from './group.js';
 
 /** The part of the group that is needed to describe its nodes and its current keys to a client. */
 export type GroupView = Pick<Group, 'nodes' | 'leader' | 'isLeader' | 'keyspace'> & Partial<Caller>;

@@ -11,10 +11,11 @@ import {
 import type { StreamedView } from '../statemachine/api/keys.js';
 import { slotOf } from '../statemachine/api/shards.js';
 import { neededLevel, noKeys, type SpecBase } from '../statemachine/api/specs.js';
-import type { Refusal, SettingOutcome } from './group.js';
+import type { Refusal } from './group.js';
 import { noLeaderReason } from './no-leader.js';
 import type { NodeStatus } from './node-status.js';
 import type { GroupView } from './nodes.js';
+import type { SettingOutcome } from './shared-settings.js';
 
 export const noAuth = 'NOAUTH Authentication required.';
 /** The error for a command that was checked against different users than the leader's. */

@@ -8,7 +8,7 @@ import {
   workLimitSetting,
 } from '../statemachine/api/admission.js';
 import { levelSetting } from '../statemachine/api/entries.js';
-import type { SettingPairs, SharedSettings } from './group.js';
+import type { SettingPairs, SharedSettings } from './shared-settings.js';
 
 /**
  * The shared setting with the prefixes of keys that are never evicted. It may be empty, and older

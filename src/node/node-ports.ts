@@ -6,8 +6,10 @@
 
 import type { TgError } from '../errors.js';
 import type { PublishedMessage } from '../group/cluster-subscribers.js';
-import type { Group, GroupReport, SharedSettings } from '../group/group.js';
+import type { Group } from '../group/group.js';
+import type { GroupReport } from '../group/group-report.js';
 import type { Membership } from '../group/membership.js';
+import type { SharedSettings } from '../group/shared-settings.js';
 import type { Release } from '../levels.js';
 import type { Logger } from '../log.js';
 import type { Clock, PeerHello, PeerRefusal, Random, Transport } from '../ports.js';

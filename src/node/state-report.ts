@@ -17,7 +17,7 @@ import type {
   RaftTimes,
   ScriptsInfo,
   SnapshotInfo,
-} from '../group/group.js';
+} from '../group/group-report.js';
 import type { UncertainWrites } from '../group/leadership-history.js';
 import type { LogReport } from '../group/log-report.js';
 import type { LeaseReport, MemberStatus } from '../group/node-reports.js';

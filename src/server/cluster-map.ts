@@ -9,7 +9,8 @@
  * This requires followers to forward commands, so that every node can serve every key.
  */
 
-import type { ClusterNode, Group } from '../group/group.js';
+import type { ClusterNode } from '../group/cluster-node.js';
+import type { Group } from '../group/group.js';
 import { canServe, type GroupView, nodeOfShard, redisShardId, withTls } from '../group/nodes.js';
 import {
   HASH_SLOTS,

@@ -5,7 +5,7 @@
  *
  * They are shared settings with their own names, which older releases store and ignore.
  */
-import type { SettingPairs, SharedSettings } from '../group/group.js';
+import type { SettingPairs, SharedSettings } from '../group/shared-settings.js';
 import { comparable } from '../settings/shard-settings.js';
 
 /** Values by the settings' names. Absent and empty values are left out. */

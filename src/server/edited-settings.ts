@@ -4,10 +4,12 @@
  * applies it as CONFIG SET would, so nothing depends on the leader, which may run an older release.
  */
 
-import type { Group, GroupReport, SettingPairs, SharedSettings } from '../group/group.js';
+import type { Group } from '../group/group.js';
+import type { GroupReport } from '../group/group-report.js';
 import type { MemberRow, Membership } from '../group/membership.js';
 import type { Notice } from '../group/node-reports.js';
 import { changeRefusal } from '../group/refusals.js';
+import type { SettingPairs, SharedSettings } from '../group/shared-settings.js';
 import { isFormed } from '../group/shared-values.js';
 import { Level } from '../levels.js';
 import type { Clock } from '../ports.js';

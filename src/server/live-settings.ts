@@ -5,7 +5,8 @@
 
 import { getHeapStatistics } from 'node:v8';
 import { assert } from '../errors.js';
-import type { MemoryReport, SharedSettings } from '../group/group.js';
+import type { MemoryReport } from '../group/group-report.js';
+import type { SharedSettings } from '../group/shared-settings.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import { hashPassword } from './acl/passwords.js';
 import { serverLimits } from './limits.js';

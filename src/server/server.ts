@@ -4,11 +4,13 @@
  */
 
 import type { ClusterSubscribers, MessageBroadcast } from '../group/cluster-subscribers.js';
-import type { Group, GroupReport, SharedSettings } from '../group/group.js';
+import type { Group } from '../group/group.js';
+import type { GroupReport } from '../group/group-report.js';
 import type { UncertainWrites } from '../group/leadership-history.js';
 import type { Membership } from '../group/membership.js';
 import type { CertificateFacts, DiskSpace } from '../group/node-reports.js';
 import type { PeerRpc } from '../group/peer-rpc.js';
+import type { SharedSettings } from '../group/shared-settings.js';
 import type { Clock, Random } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/api/commands.js';

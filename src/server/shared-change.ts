@@ -1,5 +1,7 @@
 /** How shared settings are converted to and from the log, for CONFIG SET and for edits alike. */
-import type { Group, GroupReport, SettingPairs, SharedSettings } from '../group/group.js';
+import type { Group } from '../group/group.js';
+import type { GroupReport } from '../group/group-report.js';
+import type { SettingPairs, SharedSettings } from '../group/shared-settings.js';
 import { keepPrefixes, sharedValue, storedPairs } from '../group/shared-values.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import { decodePrefix, encodePrefix, startsWith } from '../statemachine/api/links.js';

@@ -3,7 +3,8 @@
  * that, so other nodes ask it.
  */
 
-import type { Group, GroupReport } from '../group/group.js';
+import type { Group } from '../group/group.js';
+import type { GroupReport } from '../group/group-report.js';
 import { replicaNodes } from '../group/nodes.js';
 import type { PeerRpc } from '../group/peer-rpc.js';
 import { limits } from '../limits.js';

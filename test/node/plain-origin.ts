@@ -1,6 +1,6 @@
 /** A client that only reads and writes: no session, no tracking, linearizable reads. */
 
-import type { Origin } from '../../src/group/group.js';
+import type { Origin } from '../../src/group/origin.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 
 export type PlainOrigin = Origin & { readonly reply: ReplyBuffer };

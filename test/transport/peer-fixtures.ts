@@ -1,8 +1,10 @@
 /** A handler that remembers what it was told, hellos, entries, and waiting for conditions. */
+
 import { EntryMemory } from '../../src/codec/entry-memory.js';
 import type { PeerHello, TransportHandler } from '../../src/ports.js';
 import type { AppendRequest, Message } from '../../src/raft/messages.js';
 import type { Entry, GroupId, NodeId, SnapshotMeta } from '../../src/raft/types.js';
+import { waitFor } from '../harness/processes/shared/wait-for.js';
 
 export const metaAt = (index: number): SnapshotMeta => ({
   lastIncludedIndex: index,
@@ -141,13 +143,9 @@ export class RecordingHandler implements TransportHandler {
   }
 }
 
-/** Waits for a condition, letting the event loop turn. */
+/** Polls every millisecond, because local sockets answer at once. */
 export async function until(what: string, condition: () => boolean, boundMs = 60_000) {
-  const end = performance.now() + boundMs;
-  while (!condition()) {
-    if (performance.now() > end) throw new Error(`not reached: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
+  await waitFor(what, condition, boundMs, 1);
 }
 
 export async function* chunksOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {

@@ -74,7 +74,7 @@ export interface ClientParts {
   readonly duplicate: (overrides: object) => AnyClient;
 }
 
-const execKind: Kind = { name: 'exec', repeat: 'once', mayBlock: false };
+const execKind: Kind = { name: 'exec', resend: 'numbered', mayBlock: false };
 /** How long a blocking command may overrun its timeout, for example during a failover. */
 const blockGraceMs = 5000;
 
@@ -372,8 +372,8 @@ class SafeClient {
     this.setWatchedOn(null);
     // Blocking commands do not block in a transaction.
     const mayRepeat = commands.every((args) => {
-      const { repeat, mayBlock } = kinds.of(args);
-      return repeat !== 'never' || mayBlock;
+      const { resend, mayBlock } = kinds.of(args);
+      return resend !== 'never' || mayBlock;
     });
     const kind = { ...execKind, needsConnection: !mayRepeat || watchedOn !== null };
     const send = transaction({

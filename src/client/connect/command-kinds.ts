@@ -1,10 +1,10 @@
 /**
- * Classifies commands by whether they can be resent after their reply was lost (`RetryPolicy`). It
+ * Classifies commands by whether they can be resent after their reply was lost (`Resend`). It
  * uses the flags that the nodes report in COMMAND, with built-in lists as a fallback.
  */
 import { blockOptionIn } from './block-time.js';
 import type { CommandArguments } from './connection.js';
-import type { Kind, RetryPolicy } from './operation.js';
+import type { Kind, Resend } from './operation.js';
 
 /** Commands that neither read nor write keys and can be executed twice without harm. */
 const harmless = new Set([
@@ -73,10 +73,10 @@ const reads = new Set([
  * The subcommands that near caches use. They are also missing from a COMMAND reply that predates an
  * upgrade of the cluster.
  */
-const nearCacheCommands: ReadonlyMap<string, RetryPolicy> = new Map([
-  ['tgcache|get', 'again'],
-  ['tgcache|unchanged', 'again'],
-  ['tgcache|fence', 'once'],
+const nearCacheCommands: ReadonlyMap<string, Resend> = new Map([
+  ['tgcache|get', 'unchanged'],
+  ['tgcache|unchanged', 'unchanged'],
+  ['tgcache|fence', 'numbered'],
 ]);
 
 export class CommandKinds {
@@ -98,8 +98,8 @@ export class CommandKinds {
     const entry = command as readonly unknown[];
     const name = String(entry[0]).toLowerCase();
     const flags = new Set([...(entry[2] as Iterable<unknown>)].map(String));
-    const repeat = indexWrites.includes(name) ? 'never' : repeatOf(container ?? name, flags);
-    this.kinds.set(name, { name, repeat, mayBlock: flags.has('blocking') });
+    const resend = indexWrites.includes(name) ? 'never' : resendOf(container ?? name, flags);
+    this.kinds.set(name, { name, resend, mayBlock: flags.has('blocking') });
     const subcommands = (entry[9] ?? []) as readonly unknown[];
     if (subcommands.length > 0) this.containers.add(name);
     for (const subcommand of subcommands) this.add(subcommand, name);
@@ -114,35 +114,35 @@ export class CommandKinds {
   of(args: CommandArguments): Kind {
     const name = String(args[0]).toLowerCase();
     if ((name === 'xread' || name === 'xreadgroup') && blockOptionIn(args) === null) {
-      return { name, repeat: name === 'xread' ? 'again' : 'once', mayBlock: false };
+      return { name, resend: name === 'xread' ? 'unchanged' : 'numbered', mayBlock: false };
     }
     const isContainer = name === 'tgcache' || this.containers.has(name);
     const fullName = isContainer ? `${name}|${String(args[1]).toLowerCase()}` : name;
     const listed = this.kinds.get(fullName) ?? kindForCaches(fullName) ?? this.kinds.get(name);
     const mayBlock = blocking.has(name) || blockingWrites.has(name);
-    return listed ?? { name, repeat: this.guess(name), mayBlock };
+    return listed ?? { name, resend: this.guess(name), mayBlock };
   }
 
   /**
    * Classifies a command that isn't in the COMMAND reply. Without that reply, an unlisted read is
    * numbered like a write, which only costs a few bytes.
    */
-  private guess(name: string): RetryPolicy {
+  private guess(name: string): Resend {
     if (this.commands !== null || blocking.has(name) || unnumbered.has(name)) return 'never';
-    return reads.has(name) || harmless.has(name) ? 'again' : 'once';
+    return reads.has(name) || harmless.has(name) ? 'unchanged' : 'numbered';
   }
 }
 
 function kindForCaches(name: string): Kind | undefined {
-  const repeat = nearCacheCommands.get(name);
-  return repeat === undefined ? undefined : { name, repeat, mayBlock: false };
+  const resend = nearCacheCommands.get(name);
+  return resend === undefined ? undefined : { name, resend, mayBlock: false };
 }
 
-function repeatOf(name: string, flags: ReadonlySet<string>): RetryPolicy {
+function resendOf(name: string, flags: ReadonlySet<string>): Resend {
   // Blocking writes are numbered like other writes, so that no element is lost or handed out twice.
   // Other blocking commands aren't resent, because their meaning depends on their connection or on
   // the moment when they began.
   if (flags.has('blocking') && !flags.has('write')) return 'never';
-  if (flags.has('write') || scripts.has(name)) return 'once';
-  return flags.has('readonly') || harmless.has(name) ? 'again' : 'never';
+  if (flags.has('write') || scripts.has(name)) return 'numbered';
+  return flags.has('readonly') || harmless.has(name) ? 'unchanged' : 'never';
 }

@@ -66,7 +66,7 @@ export interface PipelineParts extends Omit<RouteParts, 'traffic'> {
    * Decides what to do about a MOVED reply:
    * - `taken`: the callback has passed the operation to another shard.
    * - `leader`: resend it to the leader that the reply points to. This is the default.
-   * - `again`: resend it to the same node.
+   * - `unchanged`: resend it to the same node.
    */
   readonly redirect?: (redirect: Redirect) => 'taken' | 'leader' | 'again';
 }
@@ -174,7 +174,7 @@ export class CommandPipeline implements Traffic {
   /** Sends one of the library's own commands, ahead of all waiting operations. */
   ask(...args: CommandArguments): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const kind = { name: args.join(' '), repeat: 'again', mayBlock: false } as const;
+      const kind = { name: args.join(' '), resend: 'unchanged', mayBlock: false } as const;
       const deadline = monotonicMs() + this.parts.timeoutMs;
       const send = (connection: Connection) => connection.send(args);
       const question = new Operation(kind, null, deadline, send, resolve, reject);
@@ -274,7 +274,7 @@ export class CommandPipeline implements Traffic {
     if (this.isStarting && operation.at > 0) return false;
     if (operation.losses >= losses.together && this.inFlight.size > 0) return false;
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
-    const isNumbered = operation.kind.repeat === 'once' && this.parts.numbersWrites;
+    const isNumbered = operation.kind.resend === 'numbered' && this.parts.numbersWrites;
     const session = isNumbered ? this.sessions.sessionFor(operation) : null;
     if (isNumbered && (session === null || this.mustFollowWrites(operation, session))) return false;
     const checksMulti =
@@ -301,7 +301,8 @@ export class CommandPipeline implements Traffic {
    * and the next write requests one again.
    */
   private refuseWrite(error: unknown): void {
-    const isWrite = ({ kind, attempt }: Operation) => kind.repeat === 'once' && attempt === null;
+    const isWrite = ({ kind, attempt }: Operation) =>
+      kind.resend === 'numbered' && attempt === null;
     // If no node has answered, the writes wait until their time limit.
     const at = this.parts.isErrorReply(error) ? this.waiting.findIndex(isWrite) : -1;
     if (at >= 0) this.waiting.splice(at, 1)[0]!.fail(error);
@@ -319,7 +320,7 @@ export class CommandPipeline implements Traffic {
     operation.send(connection, session?.prefixFor(operation) ?? []).then(
       (answer) => {
         this.onReply(operation, connection, session);
-        if (operation.kind.repeat === 'again') connection.refusesReadsSinceMs = null;
+        if (operation.kind.resend === 'unchanged') connection.refusesReadsSinceMs = null;
         if (!session?.isOrdered) this.unordered.noteExecuted(operation);
         if (!operation.isSettled) this.answered(operation, answer);
         this.endDraining();
@@ -348,7 +349,7 @@ export class CommandPipeline implements Traffic {
   }
 
   private answered(operation: Operation, answer: unknown): void {
-    const isRead = operation.kind.repeat === 'again' && operation.at > 0;
+    const isRead = operation.kind.resend === 'unchanged' && operation.at > 0;
     if (this.repeatsReads && isRead) this.again.push(operation);
     else operation.answer(answer);
   }
@@ -394,7 +395,7 @@ export class CommandPipeline implements Traffic {
         return this.forgotten(operation, error);
       case 'undone':
         this.repeatRefused(operation, error);
-        if (operation.kind.repeat === 'again' && refusesReads(connection)) {
+        if (operation.kind.resend === 'unchanged' && refusesReads(connection)) {
           return this.route.leave(connection, error);
         }
         setTimeout(this.hold(), retryMs);
@@ -424,7 +425,8 @@ export class CommandPipeline implements Traffic {
 
   private failWithReply(operation: Operation, error: Error): void {
     const { kind, mayHaveExecuted } = operation;
-    const isUnknown = mayHaveExecuted && kind.repeat !== 'again' && isRejectedBeforeLookup(error);
+    const isUnknown =
+      mayHaveExecuted && kind.resend !== 'unchanged' && isRejectedBeforeLookup(error);
     operation.fail(isUnknown ? new UncertainError(kind.name, error.message, error) : error);
   }
 
@@ -444,7 +446,7 @@ export class CommandPipeline implements Traffic {
   private answerLost(operation: Operation, reason: unknown): void {
     const { kind, attempt } = operation;
     const hasTooManyLosses = operation.losses >= losses.max;
-    if (!hasTooManyLosses && (kind.repeat === 'again' || attempt !== null)) {
+    if (!hasTooManyLosses && (kind.resend === 'unchanged' || attempt !== null)) {
       operation.mayHaveExecuted = true;
       this.repeat(operation, reason);
     } else if (kind.mayBlock) operation.fail(reason);
@@ -462,7 +464,7 @@ export class CommandPipeline implements Traffic {
 
   private repeat(operation: Operation, reason: unknown): void {
     operation.reason = reason;
-    if (operation.kind.repeat === 'once') this.isDraining = true;
+    if (operation.kind.resend === 'numbered') this.isDraining = true;
     this.again.push(operation);
   }
 
@@ -552,7 +554,7 @@ export class CommandPipeline implements Traffic {
 
   private mayHaveExecuted(operation: Operation): boolean {
     const { kind, mayHaveExecuted } = operation;
-    return kind.repeat !== 'again' && (mayHaveExecuted || this.inFlight.has(operation));
+    return kind.resend !== 'unchanged' && (mayHaveExecuted || this.inFlight.has(operation));
   }
 
   // Traffic methods, which the route calls

@@ -161,7 +161,11 @@ function newStep(
   resolve: (answer: unknown) => void,
   reject: (error: unknown) => void,
 ): Operation {
-  const kind = { name: String(args[0]).toLowerCase(), repeat: 'once', mayBlock: false } as const;
+  const kind = {
+    name: String(args[0]).toLowerCase(),
+    resend: 'numbered',
+    mayBlock: false,
+  } as const;
   return new Operation(kind, database, Number.POSITIVE_INFINITY, send, resolve, reject, [args]);
 }
 

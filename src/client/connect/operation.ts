@@ -11,16 +11,16 @@ import type { Attempt } from './write-session.js';
 
 /**
  * What to do when a command's reply is lost:
- * - `again`: resend it as it is, which is safe for reads.
- * - `once`: resend it with the same number, so that it isn't executed twice.
+ * - `unchanged`: resend it as it is, which is safe for reads.
+ * - `numbered`: resend it with the same number, so that it isn't executed twice.
  * - `never`: don't resend it, because it depends on its connection or can't be numbered.
  */
-export type RetryPolicy = 'again' | 'once' | 'never';
+export type Resend = 'unchanged' | 'numbered' | 'never';
 
 export interface Kind {
   /** The lower-case name, such as `get` or `config|set`. */
   readonly name: string;
-  readonly repeat: RetryPolicy;
+  readonly resend: Resend;
   /** True if the command may block in the node. */
   readonly mayBlock: boolean;
   /**
@@ -96,7 +96,7 @@ export class Operation {
 
   /** True if it is one of the application's writes, which have to stay in order. */
   get isWrite(): boolean {
-    return this.kind.repeat === 'once' && !this.isRecovery;
+    return this.kind.resend === 'numbered' && !this.isRecovery;
   }
 
   /** The approximate size of its arguments. */

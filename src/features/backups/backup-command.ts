@@ -3,8 +3,9 @@
  * it.
  */
 
-import type { Group, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
 import { changeRefusal, refusalText } from '../../group/refusals.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import type { Args } from '../../resp/args.js';
 import type { SecurityLog } from '../../server/acl/security-log.js';
 import type { Client } from '../../server/clients/client.js';

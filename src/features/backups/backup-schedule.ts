@@ -5,7 +5,9 @@
  */
 import { access, constants, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { limits } from '../../limits.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';

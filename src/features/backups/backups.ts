@@ -3,7 +3,7 @@
  * keeps a snapshot on disk until the client finishes, disconnects or times out.
  */
 import { TgError } from '../../errors.js';
-import type { GroupReport, OpenBackup } from '../../group/group.js';
+import type { GroupReport, OpenBackup } from '../../group/group-report.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';

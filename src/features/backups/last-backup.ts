@@ -2,7 +2,7 @@
  * Remembers the newest complete backup. The record is a shared setting in the log, so every node
  * knows it, even after a restart, whichever node or command wrote the backup.
  */
-import type { SettingOutcome, SharedSettings } from '../../group/group.js';
+import type { SettingOutcome, SharedSettings } from '../../group/shared-settings.js';
 
 const lastBackupSetting = 'last-backup';
 

@@ -9,7 +9,8 @@
  * They all share one work budget per iteration.
  */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { logNumber } from '../../group/log-number.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
 import type { Clock } from '../../ports.js';

@@ -3,7 +3,8 @@
  * order of the log. README.md describes the reply.
  */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { logNumber } from '../../group/log-number.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';

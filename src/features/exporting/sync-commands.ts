@@ -3,7 +3,8 @@
  * servers that want to replicate are refused.
  */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { limits } from '../../limits.js';
 import { Code } from '../../move/rdb/codes.js';
 import { headerFor, libraryParts } from '../../move/rdb/rdb-writer.js';

@@ -1,5 +1,5 @@
 /** The form in which features provide Prometheus metrics and their current values to /metrics. */
-import type { SharedSettings } from '../../group/group.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 
 export type Labels = Readonly<Record<string, string | number>>;
 export type Sample = readonly [value: number, labels?: Labels];

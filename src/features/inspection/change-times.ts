@@ -5,7 +5,9 @@
  * started, up to about a day ago.
  */
 
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import type { Clock } from '../../ports.js';
 import { inspectionLimits } from './limits.js';
 

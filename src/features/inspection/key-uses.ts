@@ -7,7 +7,7 @@
  * minutes.
  */
 
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { CommandSampler } from '../../server/metrics/usage.js';

@@ -4,7 +4,9 @@
  * to multiples of five seconds, so that those of several nodes can be merged.
  */
 
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ResponseTimes } from '../../server/metrics/response-times.js';

@@ -1,7 +1,9 @@
 /** The facts that this node reports about itself for the overview of the cluster. */
 
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import type { CertificateFacts, NodeFacts } from '../../group/node-reports.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { overallResult, parseVerification, verificationSetting } from '../../group/verification.js';
 import type { Clock } from '../../ports.js';
 import { residentBytes } from '../../runtime/memory-sizes.js';

@@ -4,7 +4,8 @@
  * (key-log.ts). Values are only read when a link sends them, so a hot key costs little.
  */
 
-import type { Group, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';

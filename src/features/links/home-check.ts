@@ -5,7 +5,8 @@
  * answer. Until it has applied the entries that were in its log when it was elected, it doesn't
  * even know its homes and links, so it delays all writes.
  */
-import type { Group, WriteGate, WriteHold } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { WriteGate, WriteHold } from '../../group/hooks.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mayWriteCopied } from '../../statemachine/api/links.js';

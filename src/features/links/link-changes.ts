@@ -4,9 +4,10 @@
  * the same. If they aren't, it computes the change again.
  */
 
-import type { Group, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
 import type { LogWriter } from '../../group/log-writer.js';
 import { refusalText } from '../../group/refusals.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import type { Random } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import {

@@ -5,7 +5,7 @@
  * or another node there.
  */
 
-import type { GroupReport } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { LinkStatus } from '../../group/node-reports.js';
 import { limits } from '../../limits.js';

@@ -3,7 +3,8 @@
  * to be copied with `TGCACHE LINK-WAIT`, and other clusters copy our keys with `TGCACHE LINK-READ`.
  */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';

@@ -4,7 +4,8 @@
  * be logged any more.
  */
 
-import type { Group, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { type Home, versionSetting } from '../../statemachine/api/links.js';
 import { reasonText } from './line-texts.js';
 import {

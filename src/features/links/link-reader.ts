@@ -9,7 +9,8 @@
  * key's state is idempotent.
  */
 
-import type { Group, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';

@@ -3,7 +3,7 @@
  * request registers it, and from then on all nodes record the changes that it needs.
  */
 
-import type { GroupReport } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';

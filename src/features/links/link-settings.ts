@@ -13,7 +13,7 @@
  * - `link-version` counts the changes to these settings.
  */
 
-import type { SharedSettings } from '../../group/group.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import {
   type Home,
   homeIn,

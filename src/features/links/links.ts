@@ -5,9 +5,10 @@
  * or null on success.
  */
 
-import type { Group, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { readHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import {

@@ -3,7 +3,7 @@
  * confirms that no write got past the hold. None of this is logged, so it all ends when the
  * connection closes, the term changes or a timeout fires.
  */
-import type { WriteGate, WriteHold } from '../../group/group.js';
+import type { WriteGate, WriteHold } from '../../group/hooks.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import { shardLimits } from '../shards/limits.js';

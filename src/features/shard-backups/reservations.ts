@@ -2,7 +2,7 @@
  * The producer's part in a backup of all shards. The node keeps itself free to start a snapshot at
  * any time, and then opens a view of its state while the leaders hold writes.
  */
-import type { BackupReservation } from '../../group/group.js';
+import type { BackupReservation } from '../../group/group-report.js';
 import { loadingError } from '../../group/refusals.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';

@@ -4,8 +4,8 @@
  */
 
 import { z } from 'zod';
-import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { changeRefusal } from '../../group/refusals.js';
+import { type SettingPairs, userPrefix } from '../../group/shared-settings.js';
 import { commandLimits } from '../../group/shared-values.js';
 import { Args } from '../../resp/args.js';
 import { tokenPrefix } from '../../server/acl/tokens.js';

@@ -4,8 +4,8 @@
  */
 
 import { createHash } from 'node:crypto';
-import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { canServe } from '../../group/nodes.js';
+import { type SettingPairs, userPrefix } from '../../group/shared-settings.js';
 import { storedRules, userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
 import {

@@ -2,9 +2,10 @@
  * Gives the rest of this feature access to the shard's replicated state: reads it from this node's
  * state machine, changes it through the Raft log, and waits for it to change.
  */
-import type { Group, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { noLeader, refusalText } from '../../group/refusals.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import type { Clock } from '../../ports.js';
 import { commandOf, type Word } from '../../resp/words.js';
 import { jsonText } from '../../statemachine/api/links.js';

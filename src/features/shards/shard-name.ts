@@ -5,9 +5,9 @@
  * it serves none, and doesn't give clients a slot map.
  */
 
-import { blockedUsersSetting } from '../../group/group.js';
 import type { Notice } from '../../group/node-reports.js';
 import { changeRefusal, refusalText } from '../../group/refusals.js';
+import { blockedUsersSetting } from '../../group/shared-settings.js';
 import { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ClientCommand } from '../../server/clients/session.js';

@@ -2,8 +2,9 @@
  * Builds the reply to `TGCACHE SHARD STATUS`: asks every shard for a report, and compares the
  * reports to find unserved or contested slots and differences in users, functions and settings.
  */
-import type { SettingPairs } from '../../group/group.js';
+
 import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
+import type { SettingPairs } from '../../group/shared-settings.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { ClusterRpc } from '../../server/cluster-rpc.js';
 import type { Server } from '../../server/server.js';

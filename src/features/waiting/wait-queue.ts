@@ -6,7 +6,7 @@
  * available. A new leader rebuilds the queue from the nodes' reports.
  */
 
-import type { WriteTrigger } from '../../group/group.js';
+import type { WriteTrigger } from '../../group/hooks.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { Args } from '../../resp/args.js';
 import { commandOfAll, commandOfLatin1 } from '../../resp/words.js';

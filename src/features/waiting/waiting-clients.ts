@@ -7,7 +7,8 @@
  * A "numbered" command is one sent with TGCACHE ONCE. Its session and number are its "attempt".
  */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
 import { limits } from '../../limits.js';

@@ -13,8 +13,8 @@ import { limits } from '../../limits.js';
 import type { Word } from '../../resp/words.js';
 import type { ChangeSink, KeysAndChanges, SaveCopy } from '../psync/keys-and-changes.js';
 import type { TargetName } from '../rdb/targets.js';
+import { type ExportOptions, exportRdb, lostKeysText } from './cluster-rdb.js';
 import { type Edit, type EditBatch, readBatch, SentStates } from './edit-batch.js';
-import { type ExportOptions, lostKeysText, readRdb } from './read-rdb.js';
 import { TargetCommands } from './target-commands.js';
 
 /** The reply timeout is long, because a reply may contain a value of hundreds of megabytes. */
@@ -118,7 +118,7 @@ export class ClusterChanges implements KeysAndChanges {
       if (held.failure === null) verdict.lose(...loss);
     };
     try {
-      const { index, indexes } = await readRdb({ ...this.options, target }, { lose }, save);
+      const { index, indexes } = await exportRdb({ ...this.options, target }, { lose }, save);
       // Tell the operator about the search indexes, but don't record them as losses. That would
       // block the switch to the target server, where they can't be created while it is a replica.
       for (const line of indexes) this.options.operator.say(line);

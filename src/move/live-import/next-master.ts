@@ -15,7 +15,7 @@ import {
   withoutMapping,
 } from '../../net/host-port.js';
 import { ClusterChanges } from '../export/cluster-changes.js';
-import type { ExportOptions } from '../export/read-rdb.js';
+import type { ExportOptions } from '../export/cluster-rdb.js';
 import { moveLimits } from '../limits.js';
 import { FollowerServer, type TakeOver } from '../psync/follower-server.js';
 

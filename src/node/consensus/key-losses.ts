@@ -3,7 +3,7 @@
  * limit so low that most keys are evicted. It logs them, and reports them so that the old data can
  * be kept for an undo.
  */
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Logger } from '../../log.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
 import { isSettings } from '../../statemachine/api/entries.js';

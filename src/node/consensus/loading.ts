@@ -4,7 +4,7 @@
  * entries after the snapshot. Progress is counted in bytes, so that each step's weight roughly
  * matches its duration.
  */
-import type { LoadingInfo } from '../../group/group.js';
+import type { LoadingInfo } from '../../group/group-report.js';
 
 export class Loading {
   private tableBytes = 0;

@@ -4,7 +4,7 @@
  * only begins when the previous one is over.
  */
 
-import type { RaftTimes } from '../../group/group.js';
+import type { RaftTimes } from '../../group/group-report.js';
 import { LatencyHistogram } from '../../group/latency-histogram.js';
 import type { Clock } from '../../ports.js';
 import type { Message } from '../../raft/messages.js';

@@ -8,7 +8,7 @@
  * take a forward step for downtime, so such a step is recorded in a shared setting immediately.
  */
 
-import type { SettingOutcome, SettingPairs } from '../../group/group.js';
+import type { SettingOutcome, SettingPairs } from '../../group/shared-settings.js';
 import type { Clock } from '../../ports.js';
 import { encodeWallClock } from '../../statemachine/api/entries.js';
 import { type AgreedWallMs, clockToleranceMs } from '../time/wall-clocks.js';

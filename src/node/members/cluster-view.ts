@@ -3,7 +3,7 @@
  * nodes exist, where they are, and whether they are connected.
  */
 
-import type { ClusterNode, NodeAddress } from '../../group/group.js';
+import type { ClusterNode, NodeAddress } from '../../group/cluster-node.js';
 import { newestLevel } from '../../levels.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { MemoryLimit, PeerHello } from '../../ports.js';

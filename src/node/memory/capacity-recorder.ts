@@ -3,7 +3,7 @@
  * the two, and proposes any settings that differ (cluster-memory.ts). It also adds the limits on
  * one command's work and memory to a cluster that was created before they existed.
  */
-import type { SettingPairs } from '../../group/group.js';
+import type { SettingPairs } from '../../group/shared-settings.js';
 import { commandLimits } from '../../group/shared-values.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { LeaderReadiness } from '../operations/leader-readiness.js';

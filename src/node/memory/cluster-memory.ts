@@ -3,7 +3,7 @@
  * identically, so they can't each use their own limit. Instead, each node reports its limit in its
  * hello, and the leader logs the smallest voter's capacity.
  */
-import type { SettingPairs } from '../../group/group.js';
+import type { SettingPairs } from '../../group/shared-settings.js';
 import type { MemoryLimit } from '../../ports.js';
 import {
   memoryCapacitySetting,

@@ -2,8 +2,9 @@
  * Applies the memory plan (plan.ts) to this node's limit and current settings. It tells other
  * components what they may use, and warns operators about settings or data that don't fit.
  */
-import type { MemoryReport, SettingPairs } from '../../group/group.js';
+import type { MemoryReport } from '../../group/group-report.js';
 import type { MemoryFacts, MemoryShares } from '../../group/node-reports.js';
+import type { SettingPairs } from '../../group/shared-settings.js';
 import { MiB } from '../../limits.js';
 import type { MemoryLimit } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';

@@ -6,7 +6,7 @@
  */
 
 import { assert } from '../../errors.js';
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Clock } from '../../ports.js';
 import type { ReadReady } from '../../raft/effects.js';
 import type { Entry, LogIndex } from '../../raft/types.js';

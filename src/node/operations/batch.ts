@@ -4,7 +4,7 @@
  * node replies to its own clients.
  */
 import { assert } from '../../errors.js';
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { LogIndex, Term } from '../../raft/types.js';
 import { DeferredOps } from './deferred-ops.js';
 

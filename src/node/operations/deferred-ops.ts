@@ -5,7 +5,8 @@
  * follow has been applied. An emptied instance reuses its memory.
  */
 
-import type { Origin, SessionReadSpec } from '../../group/group.js';
+import type { SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { Args } from '../../resp/args.js';
 import { AHEAD_MAX } from '../../statemachine/api/keys.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';

@@ -2,7 +2,9 @@
  * Answers the operations of batches that won't be applied here, without breaking any connection's
  * order. The queue decides when that happens.
  */
-import type { Origin, SessionReadSpec } from '../../group/group.js';
+
+import type { SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Term } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';

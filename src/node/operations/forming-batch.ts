@@ -1,6 +1,6 @@
 /** Builds the newest batch, and encodes its log entry while the writes arrive. */
 import { assert } from '../../errors.js';
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import type { BatchWriter, PayloadMemory } from '../../statemachine/api/entries.js';

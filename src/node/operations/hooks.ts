@@ -5,12 +5,11 @@
 import type {
   ExecutionMeter,
   GroupHooks,
-  Origin,
-  ReadTracker,
   WriteGate,
   WriteHold,
   WriteTrigger,
-} from '../../group/group.js';
+} from '../../group/hooks.js';
+import type { Origin, ReadTracker } from '../../group/origin.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { KeyListener } from '../../statemachine/api/keys.js';
 import type { ScriptHost } from '../../statemachine/api/scripts.js';

@@ -4,8 +4,8 @@
  */
 
 import { closingErrors } from '../../client/refusal-texts.js';
-import type { Origin } from '../../group/group.js';
 import type { UncertainWrites } from '../../group/leadership-history.js';
+import type { Origin } from '../../group/origin.js';
 import type { Term } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
 import type { LostReplies } from './failed-batches.js';

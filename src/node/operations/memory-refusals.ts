@@ -5,7 +5,8 @@
  * the check too.
  */
 
-import type { Operations, Origin, Refusal } from '../../group/group.js';
+import type { Operations, Refusal } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Clock } from '../../ports.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 

@@ -19,7 +19,8 @@
  *   time. Only a batch that may hold the same connection's writes has to wait.
  */
 import { assert } from '../../errors.js';
-import type { Origin, SessionReadSpec } from '../../group/group.js';
+import type { SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { LogIndex, Term } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import type { BatchWriter } from '../../statemachine/api/entries.js';

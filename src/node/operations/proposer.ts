@@ -4,7 +4,7 @@
  * (SentBatches), and then the iteration's reads get their ReadIndex round.
  */
 import type { EntryMemory } from '../../codec/entry-memory.js';
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { RoleChange } from '../../raft/effects.js';

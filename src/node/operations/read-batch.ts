@@ -7,7 +7,7 @@
  * the read has already been applied, and the state only gets newer.
  */
 
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { Args } from '../../resp/args.js';
 import { AHEAD_MAX } from '../../statemachine/api/keys.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';

@@ -1,7 +1,8 @@
 /** Runs clients' reads against this node's applied state, and records their statistics. */
 
 import { assert } from '../../errors.js';
-import type { Origin, SessionReadSpec } from '../../group/group.js';
+import type { SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { wrongDataError } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';

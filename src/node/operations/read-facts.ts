@@ -1,6 +1,7 @@
 /** Provides the facts from which read-path.ts chooses the path of the current read. */
 
-import type { Origin, Refusal, SessionReadSpec } from '../../group/group.js';
+import type { Refusal, SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Args } from '../../resp/args.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';

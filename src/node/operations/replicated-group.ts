@@ -1,14 +1,9 @@
 /** Implements the server's Group. It passes writes to write-path.ts, and routes each read. */
 
-import type {
-  ClusterNode,
-  Group,
-  NodeAddress,
-  Origin,
-  Refusal,
-  SessionReadSpec,
-} from '../../group/group.js';
+import type { ClusterNode, NodeAddress } from '../../group/cluster-node.js';
+import type { Group, Refusal, SessionReadSpec } from '../../group/group.js';
 import type { NodeStatus } from '../../group/node-status.js';
+import type { Origin } from '../../group/origin.js';
 import type { CommandMemory } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { Settings } from '../../settings/settings.js';

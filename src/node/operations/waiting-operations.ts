@@ -1,6 +1,6 @@
 /** Counts the reads and replies that wait in the queue, and runs each when its turn has come. */
 import { assert } from '../../errors.js';
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { Args } from '../../resp/args.js';
 import { nodeLimits } from '../limits.js';
 import type { DeferredOps } from './deferred-ops.js';

@@ -11,7 +11,8 @@
  * notice a short failover as a pause.
  */
 
-import type { Origin, SessionReadSpec } from '../../group/group.js';
+import type { SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { ReadReady } from '../../raft/effects.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';

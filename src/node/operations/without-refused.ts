@@ -2,7 +2,7 @@
  * Removes individual writes from a batch that is waiting to be forwarded, for example because their
  * client has left or lost its permissions. Other clients' writes stay in the batch.
  */
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { Args } from '../../resp/args.js';
 import { specByOpcode } from '../../statemachine/api/commands.js';
 import {

@@ -2,7 +2,9 @@
  * Decides whether a write is accepted, and whether this node or the leader logs it. A refusal
  * guarantees that the command hasn't taken effect and never will.
  */
-import type { Origin, Refusal } from '../../group/group.js';
+
+import type { Refusal } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Args } from '../../resp/args.js';
 import { type KeyspaceSpec, neededLevel, type SpecBase } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';

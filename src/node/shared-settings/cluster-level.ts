@@ -8,7 +8,8 @@
  * Old data is the exception. It is raised to the oldest peer's level without waiting for anything,
  * because nodes serve no clients below that level, and refuse any peer that doesn't support it.
  */
-import type { Refusal, SettingPairs, SharedSettings } from '../../group/group.js';
+import type { Refusal } from '../../group/group.js';
+import type { SettingPairs, SharedSettings } from '../../group/shared-settings.js';
 import type { Clock } from '../../ports.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';

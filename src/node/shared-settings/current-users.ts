@@ -9,7 +9,7 @@
  * A follower that forwards a command may be behind. The leader detects that by comparing `mark`.
  */
 import { createHash } from 'node:crypto';
-import { blockedUsersSetting, userPrefix } from '../../group/group.js';
+import { blockedUsersSetting, userPrefix } from '../../group/shared-settings.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex } from '../../raft/types.js';
 import { isSettings } from '../../statemachine/api/entries.js';

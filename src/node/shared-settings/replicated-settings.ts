@@ -10,7 +10,7 @@ import type {
   SettingPairs,
   SettingsWatcher,
   SharedSettings,
-} from '../../group/group.js';
+} from '../../group/shared-settings.js';
 import type { Clock } from '../../ports.js';
 import { encodeSettings } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';

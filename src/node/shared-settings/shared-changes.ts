@@ -13,7 +13,7 @@ import {
   type SendToPeer,
 } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
-import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/group.js';
+import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/shared-settings.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';

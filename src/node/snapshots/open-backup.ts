@@ -4,7 +4,7 @@
  * each piece, as the snapshot writer does, to leave most of the time for clients.
  */
 
-import type { BackupReservation, OpenBackup } from '../../group/group.js';
+import type { BackupReservation, OpenBackup } from '../../group/group-report.js';
 import type { Clock } from '../../ports.js';
 import { encodeBackup } from '../../storage/backup-format.js';
 import { version } from '../../version.js';

@@ -3,7 +3,7 @@
  * for one. It then has it written (snapshot-in-progress.ts) and the log compacted.
  */
 
-import type { SnapshotInfo } from '../../group/group.js';
+import type { SnapshotInfo } from '../../group/group-report.js';
 import type { SnapshotSpool } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
 import type { StateView } from '../../statemachine/state-machine.js';

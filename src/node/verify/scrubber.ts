@@ -4,7 +4,7 @@
  * when the node would refuse to load the files.
  */
 import { diskErrorKind, isCorruption } from '../../errors.js';
-import type { DamageReport } from '../../group/group.js';
+import type { DamageReport } from '../../group/group-report.js';
 import type { Logger } from '../../log.js';
 import type { Clock, LogStore, SnapshotStore } from '../../ports.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';

@@ -4,8 +4,8 @@
  * change is recomputed from the new state, so that no update is lost.
  */
 
-import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/group.js';
-import { ifUnchanged } from '../../group/group.js';
+import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/shared-settings.js';
+import { ifUnchanged } from '../../group/shared-settings.js';
 import { limits } from '../../limits.js';
 
 const triesMax = 20;

@@ -7,12 +7,12 @@
  * edit sets one for all nodes. From then on, only the log determines that user's passwords.
  */
 
+import type { Group } from '../../group/group.js';
 import {
   blockedUsersSetting,
-  type Group,
   type SettingPairs,
   type SharedSettings,
-} from '../../group/group.js';
+} from '../../group/shared-settings.js';
 import type { Clock, Random } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';

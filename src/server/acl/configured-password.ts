@@ -4,7 +4,7 @@
  * replaced, or have leaked. A password from CONFIG SET or ACL SETUSER has no such record,
  * which holds the cluster's ID and the password's hash.
  */
-import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import type { SettingPairs, SharedSettings } from '../../group/shared-settings.js';
 import { configuredPasswordSetting as setting } from '../../group/shared-values.js';
 import { hashPassword } from './passwords.js';
 

@@ -2,7 +2,7 @@
  * A node that learns of a user change late may have accepted logins that the change forbids. This
  * file maintains each user's history (user-history.ts), and uses it to end those logins.
  */
-import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import type { SettingPairs, SharedSettings } from '../../group/shared-settings.js';
 import type { Clock } from '../../ports.js';
 import type { AclClient, AclSession } from './acl-client.js';
 import {

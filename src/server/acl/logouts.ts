@@ -4,7 +4,7 @@
  * expired.
  */
 import { createHash } from 'node:crypto';
-import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import type { SettingPairs, SharedSettings } from '../../group/shared-settings.js';
 import { serverLimits } from '../limits.js';
 
 /** How long a browser login is valid. */

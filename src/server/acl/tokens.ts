@@ -3,7 +3,7 @@
  * settings in the log, so that all nodes know them. Only the hash of a token is stored.
  */
 
-import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import type { SettingPairs, SharedSettings } from '../../group/shared-settings.js';
 import type { Random } from '../../ports.js';
 import { serverLimits } from '../limits.js';
 import { hashPassword, isOneOf } from './passwords.js';

@@ -12,7 +12,7 @@
  */
 
 import { TgError } from '../../errors.js';
-import { userPrefix } from '../../group/group.js';
+import { userPrefix } from '../../group/shared-settings.js';
 import { keyspaceSpecs } from '../../statemachine/api/commands.js';
 import { fullName } from '../../statemachine/api/specs.js';
 import type { AclCommands } from './acl-commands.js';

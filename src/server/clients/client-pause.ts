@@ -1,6 +1,6 @@
 /** Implements CLIENT PAUSE: all commands of this node's clients wait, or only those that write. */
 
-import type { GroupReport } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';

@@ -8,8 +8,9 @@
  */
 
 import { assert } from '../../errors.js';
-import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../../group/group.js';
+import type { Group, Refusal, SessionReadSpec } from '../../group/group.js';
 import { canReach } from '../../group/nodes.js';
+import type { Origin, ReadTracker } from '../../group/origin.js';
 import { noAuth, usersChanging } from '../../group/refusals.js';
 import { withoutMapping } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';

@@ -3,7 +3,8 @@
  * client ports open when the node can first serve. They also open if the node stops getting closer
  * to that, because operators then need them to repair it.
  */
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import type { StartingNode } from '../../group/starting-node.js';
 import type { Clock } from '../../ports.js';
 import { serverLimits } from '../limits.js';

@@ -13,7 +13,8 @@
  * given, libraries that don't survive a move, and all clients unless `maint-notifications` is on.
  */
 
-import type { Group, NodeAddress } from '../../group/group.js';
+import type { NodeAddress } from '../../group/cluster-node.js';
+import type { Group } from '../../group/group.js';
 import { canReach, seenBy, selfNode } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
 import { encodePush } from '../../resp/push.js';

@@ -1,6 +1,7 @@
 /** Holds a client's connection state: its login, its settings and its current transaction. */
 
-import type { Origin, SessionReadSpec } from '../../group/group.js';
+import type { SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import {

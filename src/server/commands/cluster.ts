@@ -1,6 +1,8 @@
 /** CLUSTER, which returns the map of the cluster (cluster-map.ts) in several formats. */
 
-import type { ClusterNode, Group, GroupReport } from '../../group/group.js';
+import type { ClusterNode } from '../../group/cluster-node.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import {
   canServe,
   type GroupView,

@@ -1,9 +1,11 @@
 /** CONFIG, which reads and changes the settings of this node and those that all nodes share. */
 
 import { matchesGlob } from '../../group/glob-names.js';
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal } from '../../group/refusals.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { keepPrefixes, sharedValue } from '../../group/shared-values.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';

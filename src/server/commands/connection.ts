@@ -1,8 +1,10 @@
 /** Commands for the connection itself, such as HELLO, AUTH, PING, SELECT, RESET and QUIT. */
 
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { selfNode } from '../../group/nodes.js';
 import { refusalText } from '../../group/refusals.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import type { Args } from '../../resp/args.js';
 import { writeFields } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';

@@ -1,7 +1,7 @@
 /** DEBUG, with the subcommands that are used by test suites and for troubleshooting. */
 
 import { matchesGlob } from '../../group/glob-names.js';
-import type { GroupReport } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import type { Args } from '../../resp/args.js';
 import { encodePush } from '../../resp/push.js';
 import type { ReplySink } from '../../resp/reply-sink.js';

@@ -1,6 +1,7 @@
 /** TGCACHE IDENTITY, which lets a client detect that an address now leads to another cluster. */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { redisShardId } from '../../group/nodes.js';
 import { noAuth } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';

@@ -1,9 +1,11 @@
 /** INFO. Redis's sections and fields come first, in Redis's order, followed by tgcache's own. */
 
 import { arch, platform, release, totalmem } from 'node:os';
-import type { Group, GroupReport, KeyspaceInfo, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport, KeyspaceInfo } from '../../group/group-report.js';
 import type { CertificateFacts, LeaseReport } from '../../group/node-reports.js';
 import { redisNodeId, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import { sharedValue } from '../../group/shared-values.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';

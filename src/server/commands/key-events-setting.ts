@@ -3,7 +3,7 @@
  * such as Traefik set it once and then subscribe on any node. Until then, each node uses the value
  * from its own flags and configuration file.
  */
-import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import type { SettingPairs, SharedSettings } from '../../group/shared-settings.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import type { LiveSettings } from '../live-settings.js';
 

@@ -1,6 +1,6 @@
 /** MEMORY, which reports the memory usage of keys and of the node. */
 import { getHeapStatistics } from 'node:v8';
-import type { GroupReport } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { doubleOf, writeFields } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { residentBytes } from '../../runtime/memory-sizes.js';

@@ -3,8 +3,10 @@
  * commands. They write a snapshot of this node, after which its log can be shortened.
  */
 
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { refusalText } from '../../group/refusals.js';
+import type { SharedSettings } from '../../group/shared-settings.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { noKeys } from '../../statemachine/api/specs.js';

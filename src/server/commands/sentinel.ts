@@ -3,7 +3,8 @@
  * which is the leader. The other nodes are the sentinels.
  */
 
-import type { ClusterNode, Group } from '../../group/group.js';
+import type { ClusterNode } from '../../group/cluster-node.js';
+import type { Group } from '../../group/group.js';
 import { canStore } from '../../group/node-status.js';
 import {
   canServe,

@@ -1,6 +1,7 @@
 /** TIME, ROLE, LOLWUT, SHUTDOWN, TGCACHE and MODULE. */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { leaderNode, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';

@@ -5,7 +5,8 @@
  */
 import { assert } from '../../errors.js';
 import type { PublishedMessage } from '../../group/cluster-subscribers.js';
-import type { Group, Origin, SessionReadSpec } from '../../group/group.js';
+import type { Group, SessionReadSpec } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import {

@@ -4,7 +4,8 @@
  */
 
 import { duration, finding, unreachable } from '../../group/findings.js';
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import type { CertificateFacts, Finding } from '../../group/node-reports.js';
 import { canStore } from '../../group/node-status.js';
 import { oldestPeer } from '../../levels.js';

@@ -1,7 +1,7 @@
 /** The memory usage of this process, with the names that Redis uses. */
 
 import { getHeapStatistics } from 'node:v8';
-import type { GroupReport } from '../../group/group.js';
+import type { GroupReport } from '../../group/group-report.js';
 import { residentBytes } from '../../runtime/memory-sizes.js';
 import type { ActiveClients } from '../clients/active-clients.js';
 import type { ClientsBudget } from '../clients/memory/budget.js';

@@ -3,7 +3,7 @@
  * other commands have no extra cost.
  */
 
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Args } from '../../resp/args.js';
 import { isExec } from '../../statemachine/api/commands.js';
 import { ABSENT, type StreamedView } from '../../statemachine/api/keys.js';

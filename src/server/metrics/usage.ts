@@ -5,8 +5,10 @@
  * measured and represents the others.
  */
 
-import type { ExecutionMeter, Group, Origin } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { ExecutionMeter } from '../../group/hooks.js';
 import { LatencyHistogram } from '../../group/latency-histogram.js';
+import type { Origin } from '../../group/origin.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import {

@@ -3,7 +3,7 @@
  * for every change, so the calls must not allocate objects.
  */
 
-import type { GroupHooks } from '../../group/group.js';
+import type { GroupHooks } from '../../group/hooks.js';
 import type { MemberListener } from '../../statemachine/api/keys.js';
 import type { HandOutListener } from '../../statemachine/api/waiting.js';
 

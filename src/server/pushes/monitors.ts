@@ -3,7 +3,7 @@
  * and the commands of scripts that it runs.
  */
 
-import type { Origin } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { Push } from '../../resp/push.js';

@@ -7,7 +7,8 @@
  * same channel, as the connections of a pool do. Peers are only asked when such a client publishes.
  */
 import type { ClusterSubscribers, Destination } from '../../group/cluster-subscribers.js';
-import type { Group, Origin } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { Origin } from '../../group/origin.js';
 import type { PeerRpc } from '../../group/peer-rpc.js';
 import type { Clock } from '../../ports.js';
 import type { ClusterRpc } from '../cluster-rpc.js';

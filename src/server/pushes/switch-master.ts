@@ -1,7 +1,9 @@
 /**
  * Notifies the Sentinel clients of this node of a new leader, as Sentinel does after a failover.
  */
-import type { Group, NodeAddress } from '../../group/group.js';
+
+import type { NodeAddress } from '../../group/cluster-node.js';
+import type { Group } from '../../group/group.js';
 import { type GroupView, replicaNodes, seenBy, withTls } from '../../group/nodes.js';
 import type { PubSub } from './pubsub.js';
 

@@ -9,7 +9,8 @@
  * when the client moves to another node, and when this node stops or is cut off from the others.
  */
 
-import type { Group, ReadTracker } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
+import type { ReadTracker } from '../../group/origin.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';

@@ -54,9 +54,9 @@ function lineTo(answer: Answer, numbersWrites = true) {
     isErrorReply: (error) => error instanceof ErrorReply,
     timeoutError: (text) => new Error(text),
   });
-  const run = (words: string, repeat: Kind['repeat'], timeoutMs = 5000) =>
+  const run = (words: string, resend: Kind['resend'], timeoutMs = 5000) =>
     new Promise((resolve, reject) => {
-      const kind = { name: words, repeat, mayBlock: false };
+      const kind = { name: words, resend, mayBlock: false };
       const deadline = monotonicMs() + timeoutMs;
       const send: Operation['send'] = (connection, attempt) =>
         connection.send([...attempt, ...words.split(' ')]);
@@ -76,7 +76,7 @@ describe('a write', () => {
     const uncertain = new ErrorReply('UNCERTAIN the leader was lost');
     const { line, run, seen } = lineTo(inTurn(new Error('cut'), uncertain, 7));
     await line.start();
-    expect(await run('INCR n', 'once')).toBe(7);
+    expect(await run('INCR n', 'numbered')).toBe(7);
     expect(new Set(seen)).toEqual(new Set(['TGCACHE ONCE s1 1 INCR n']));
     expect(seen).toHaveLength(3);
     line.destroy(new Error('end'));
@@ -85,7 +85,7 @@ describe('a write', () => {
   it('is uncertain when the client is destroyed before the answer, and a read is not', async () => {
     const { line, run, seen } = lineTo(() => new Promise(() => {}));
     await line.start();
-    const outcomes = [run('INCR n', 'once'), run('GET n', 'again')].map((each) =>
+    const outcomes = [run('INCR n', 'numbered'), run('GET n', 'unchanged')].map((each) =>
       each.catch((error) => error),
     );
     await expect.poll(() => seen).toHaveLength(2);
@@ -99,7 +99,7 @@ describe('a write', () => {
     const later = new ErrorReply('TRYAGAIN too much to do');
     const { line, run, seen } = lineTo(inTurn(later, 1));
     await line.start();
-    expect(await run('INCR n', 'once')).toBe(1);
+    expect(await run('INCR n', 'numbered')).toBe(1);
     expect(seen).toEqual(['TGCACHE ONCE s1 1 INCR n', 'TGCACHE ONCE s1 2 INCR n']);
     line.destroy(new Error('end'));
   });
@@ -108,7 +108,7 @@ describe('a write', () => {
     const unknown = new ErrorReply('NOSESSION this session is not known');
     const { line, run, seen } = lineTo(inTurn(new Error('cut'), unknown, 1));
     await line.start();
-    await expect(run('INCR n', 'once')).rejects.toThrow(UncertainError);
+    await expect(run('INCR n', 'numbered')).rejects.toThrow(UncertainError);
     expect(seen).toHaveLength(2);
     line.destroy(new Error('end'));
   });
@@ -116,7 +116,9 @@ describe('a write', () => {
   it('is sent once at most when it has no number', async () => {
     const { line, run, seen } = lineTo(inTurn(new Error('cut'), 1), false);
     await line.start();
-    await expect(run('INCR n', 'once')).rejects.toThrow('may or may not have been executed: cut');
+    await expect(run('INCR n', 'numbered')).rejects.toThrow(
+      'may or may not have been executed: cut',
+    );
     expect(seen).toEqual(['INCR n']);
     line.destroy(new Error('end'));
   });
@@ -128,7 +130,7 @@ describe('all commands', () => {
       nth === 1 && words.at(-1) !== 'a' ? new Error('cut') : 'OK';
     const { line, run, seen } = lineTo(answer);
     await line.start();
-    await Promise.all(['a', 'b', 'c', 'd'].map((value) => run(`SET k ${value}`, 'once')));
+    await Promise.all(['a', 'b', 'c', 'd'].map((value) => run(`SET k ${value}`, 'numbered')));
     expect(seen.map((words) => words.at(-1)).join('')).toBe('abcdbcd');
     line.destroy(new Error('end'));
   });
@@ -137,7 +139,7 @@ describe('all commands', () => {
     const down = new ErrorReply('CLUSTERDOWN no leader is known');
     const { line, run } = lineTo((_, port) => (port === 1 ? down : port));
     await line.start();
-    expect(await run('GET k', 'again')).toBe(2);
+    expect(await run('GET k', 'unchanged')).toBe(2);
     line.destroy(new Error('end'));
   });
 
@@ -146,8 +148,8 @@ describe('all commands', () => {
     const answer: Answer = (words, port) => (port === 1 && words[0] === 'GET' ? lags : port);
     const { line, run } = lineTo(answer);
     await line.start();
-    const read = run('GET k', 'again');
-    expect(await run('INCR n', 'once')).toBe(1);
+    const read = run('GET k', 'unchanged');
+    expect(await run('INCR n', 'numbered')).toBe(1);
     expect(await read).toBe(2);
     line.destroy(new Error('end'));
   });
@@ -155,15 +157,15 @@ describe('all commands', () => {
   it('leave a connection that hangs, though its node answers on others', async () => {
     const { line, run } = lineTo((_, __, nth) => (nth === 1 ? new Promise(() => {}) : nth));
     await line.start();
-    await expect(run('GET k', 'again', 1)).rejects.toThrow('GET K was not executed');
-    expect(await run('GET k', 'again', 60_000)).toBeGreaterThan(1);
+    await expect(run('GET k', 'unchanged', 1)).rejects.toThrow('GET K was not executed');
+    expect(await run('GET k', 'unchanged', 60_000)).toBeGreaterThan(1);
     line.destroy(new Error('end'));
   });
 
   it('do not end while the process is busy and cannot read the answer', async () => {
     const { line, run } = lineTo(() => new Promise((resolve) => setTimeout(resolve, 250, 'v')));
     await line.start();
-    const answer = run('GET k', 'again', 500);
+    const answer = run('GET k', 'unchanged', 500);
     await new Promise((resolve) => setImmediate(resolve));
     for (const endMs = performance.now() + 1500; performance.now() < endMs; );
     expect(await answer).toBe('v');
@@ -173,8 +175,8 @@ describe('all commands', () => {
   it('end in time', async () => {
     const { line, run } = lineTo(() => new Promise(() => {}));
     await line.start();
-    await expect(run('GET k', 'again', 1)).rejects.toThrow('GET K was not executed');
-    await expect(run('INCR n', 'once', 1)).rejects.toThrow(UncertainError);
+    await expect(run('GET k', 'unchanged', 1)).rejects.toThrow('GET K was not executed');
+    await expect(run('INCR n', 'numbered', 1)).rejects.toThrow(UncertainError);
     line.destroy(new Error('end'));
   });
 });

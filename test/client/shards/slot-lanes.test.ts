@@ -16,7 +16,7 @@ it("gives the slot's new shard a returned write as one that has never been tried
     () => owner,
     () => expect.fail('no write was overtaken'),
   );
-  const kind = { name: 'INCR', repeat: 'once', mayBlock: false } as const;
+  const kind = { name: 'INCR', resend: 'numbered', mayBlock: false } as const;
   const ignore = async () => {};
   const write = new Operation(kind, 0, 1000, ignore, ignore, ignore);
 
@@ -38,7 +38,7 @@ it("without a migration, a shard gets its slots' writes in the order of their ca
     () => pipeline,
     () => expect.fail('no write was overtaken'),
   );
-  const kind = { name: 'INCR', repeat: 'once', mayBlock: false } as const;
+  const kind = { name: 'INCR', resend: 'numbered', mayBlock: false } as const;
   const ignore = async () => {};
 
   for (const slot of [7, 7, 8])

@@ -6,9 +6,10 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { openBackupDirectory } from '../../../src/features/backups/backup-directory.js';
 import { BackupSchedule } from '../../../src/features/backups/backup-schedule.js';
-import type { GroupReport, OpenBackup } from '../../../src/group/group.js';
+import type { GroupReport, OpenBackup } from '../../../src/group/group-report.js';
 import { Settings } from '../../../src/settings/settings.js';
 import { encodeBackup } from '../../../src/storage/backup-format.js';
+import { watchFor } from '../../harness/processes/shared/wait-for.js';
 import { FakeClock } from '../../node/fake-clock.js';
 import { memoryDir } from '../../storage/memory-dir.js';
 
@@ -39,11 +40,6 @@ class Source {
     }
     return { index: 1, bytes: 8, takenAtMs: clock.wallMs(), pieces: pieces(), close: () => {} };
   }
-}
-
-/** Checks the condition once per event loop iteration. */
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 const hourMs = 3_600_000;
@@ -89,7 +85,7 @@ const names = () =>
 
 /** Lets scheduled work run until something was logged. */
 async function logs(text: string): Promise<void> {
-  await until(() => {
+  await watchFor(() => {
     clock.turn();
     return logged.includes(text);
   });
@@ -107,7 +103,7 @@ it('writes one at once, the next when it is due, and deletes the oldest', async 
     await logs('wrote a backup');
     clock.pass(hourMs);
   }
-  await until(() => names().length === 4);
+  await watchFor(() => names().length === 4);
   expect(names()).toEqual([
     ...times.slice(1).map((time) => `tgcache-n1-${time}Z-aaaaaaaa.backup`),
     unfinished,
@@ -132,13 +128,13 @@ it("neither counts nor deletes another cluster's backups with the same node ID",
   // The first backup is due immediately, although the other cluster has just written one.
   await logs('wrote a backup');
   await writeBackups(3);
-  await until(() => names().length <= 4);
+  await watchFor(() => names().length <= 4);
   expect(names()).toEqual([...good, ...Array(2).fill(expect.stringMatching(/Z-b{8}\.backup$/))]);
 });
 
 it('waits until the node belongs to a cluster', async () => {
   const clusterId = vi.spyOn(group, 'clusterId', 'get').mockReturnValue(null);
-  await until(() => {
+  await watchFor(() => {
     clock.turn();
     return clusterId.mock.calls.length >= 3;
   });
@@ -158,7 +154,7 @@ it('finds the cluster in the header of an older file, and keeps unreadable files
   await write(2021, 'aaaaaaaa11');
   await write(2022, 'aaaaaaaa11');
   await writeBackups(1);
-  await until(() => names().length <= 4);
+  await watchFor(() => names().length <= 4);
   expect(names().slice(0, 3)).toEqual([2019, 2020, 2022].map(nameOf));
 });
 
@@ -175,7 +171,7 @@ it('deletes old ones on a full disk, writes no snapshot there, and reports it on
   // The errors of the next attempts name another size.
   group.usedBytes *= 2;
   const attempts = group.catchUps;
-  await until(() => {
+  await watchFor(() => {
     clock.turn();
     return group.catchUps >= attempts + 3;
   });

@@ -204,12 +204,12 @@ export function until(holds: () => boolean, withinMs = conditionMsMax): Promise<
 }
 
 /**
- * Repeats a probe that may ask the nodes, until it returns something other than null. Its errors
- * count as null, and the last one is reported if the time is over.
+ * Repeats a probe that may ask the nodes, until it returns something other than null or false. Its
+ * errors count as null, and the last one is reported if the time is over.
  */
 export async function waitFor<T>(
   what: string,
-  probe: () => Promise<T | null> | T | null,
+  probe: () => Promise<T | null | false> | T | null | false,
   withinMs = conditionMsMax,
 ): Promise<T> {
   const begunMs = now();
@@ -217,7 +217,7 @@ export async function waitFor<T>(
   for (;;) {
     try {
       const found = await probe();
-      if (found !== null) return found;
+      if (found !== null && found !== false) return found;
     } catch (error) {
       last = error;
     }

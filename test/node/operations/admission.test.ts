@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { WriteGate } from '../../../src/group/group.js';
+import type { WriteGate } from '../../../src/group/hooks.js';
 import { Admission } from '../../../src/node/operations/admission.js';
 import type { Args } from '../../../src/resp/args.js';
 import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';

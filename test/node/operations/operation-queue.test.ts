@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Origin } from '../../../src/group/group.js';
+import type { Origin } from '../../../src/group/origin.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { OperationQueue } from '../../../src/node/operations/operation-queue.js';
 import type { Execute } from '../../../src/node/operations/waiting-operations.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Origin } from '../../../src/group/group.js';
+import type { Origin } from '../../../src/group/origin.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { ReadBatch } from '../../../src/node/operations/read-batch.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ApplicationKind } from '../../../src/codec/application.js';
 import { ByteReader } from '../../../src/codec/byte-cursor.js';
-import type { SettingOutcome, SettingPairs } from '../../../src/group/group.js';
+import type { SettingOutcome, SettingPairs } from '../../../src/group/shared-settings.js';
 import { limits } from '../../../src/limits.js';
 import { SharedChanges } from '../../../src/node/shared-settings/shared-changes.js';
 import { AclChanges } from '../../../src/server/acl/acl-changes.js';

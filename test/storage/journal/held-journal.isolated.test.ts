@@ -1,4 +1,5 @@
 /** Under heavy load, the journal grows and holds the log. Afterwards, it drains and shrinks. */
+
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
@@ -16,6 +17,7 @@ import type { Layout } from '../../../src/storage/layout.js';
 import { LevelDbLogStore } from '../../../src/storage/leveldb/leveldb-log-store.js';
 import { storageLimits } from '../../../src/storage/limits.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../../harness/conformance/log-store.js';
+import { watchFor } from '../../harness/processes/shared/wait-for.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { copyStill } from '../copy-still.js';
 import { layouts } from '../layouts.js';
@@ -100,7 +102,6 @@ async function kill(): Promise<void> {
 }
 
 const journalBlocks = () => statSync(path.join(dir, 'journal-1')).size / blockBytes;
-const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
 /** Overwrites each entry's bytes as soon as the store says that it doesn't need them. */
 async function write(count: number, bytes = entryBytes): Promise<void> {
@@ -120,11 +121,6 @@ async function endPeriods(count: number): Promise<void> {
   for (let left = count; left > 0; left--) {
     await vi.advanceTimersByTimeAsync(storageLimits.loadPeriodMs);
   }
-}
-
-/** Runs the background work, but lets no further period end. */
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await nextTurn();
 }
 
 /** Starts a node, and writes until it holds entries in a ring that no longer wraps. */
@@ -189,7 +185,7 @@ describe.each(layouts)('under heavy load, with storage %s, the journal', (layout
     await log.write(append([]));
     expect(moved).toEqual([]);
     await endPeriods(1);
-    await until(() => journalBlocks() === 16);
+    await watchFor(() => journalBlocks() === 16);
     await write(40, 10);
     await expectWholeLog();
     await kill();
@@ -203,7 +199,7 @@ describe.each(layouts)('under heavy load, with storage %s, the journal', (layout
     await write(100);
     Object.assign(disk, { freeBytes: blocks(300), totalBytes: blocks(500) });
     await endPeriods(1);
-    await until(() => journalBlocks() === 16);
+    await watchFor(() => journalBlocks() === 16);
     await expectWholeLog();
   });
 
@@ -230,7 +226,7 @@ describe.each(layouts)('under heavy load, with storage %s, the journal', (layout
     expect(moved).toEqual([]);
     await expectWholeLog(101);
     await endPeriods(storageLimits.quietPeriodsMin);
-    await until(() => journalBlocks() === 16);
+    await watchFor(() => journalBlocks() === 16);
     await expectWholeLog(101);
   });
 });
@@ -272,7 +268,7 @@ it("writes don't wait for a backlog that drains after it has wrapped", async () 
   const resume = holdMoves();
   await write(10);
   resume();
-  await until(() => journalBlocks() === 16);
+  await watchFor(() => journalBlocks() === 16);
   await expectWholeLog(101);
 });
 
@@ -285,7 +281,7 @@ describe.each(layouts)('with storage %s and large entries, a drain', (layout) =>
     await write(1, blocks(10));
     await write(3);
     await endPeriods(storageLimits.quietPeriodsMin + 1);
-    await until(() => journalBlocks() === 16);
+    await watchFor(() => journalBlocks() === 16);
     await expectWholeLog();
   });
 
@@ -300,12 +296,12 @@ describe.each(layouts)('with storage %s and large entries, a drain', (layout) =>
     await endPeriods(storageLimits.quietPeriodsMin);
     expect(blocked).not.toHaveBeenCalled();
     await endPeriods(1);
-    await until(() => moved.at(-1) === oversized[0]! - 1);
+    await watchFor(() => moved.at(-1) === oversized[0]! - 1);
     await log.write(append([]));
     await endPeriods(1);
     expect(blocked).toHaveBeenLastCalledWith(oversized[1]);
     await log.compact(oversized[1]!, metaAt(last, 1));
-    await until(() => journalBlocks() === 16);
+    await watchFor(() => journalBlocks() === 16);
     expect(moved).not.toContain(oversized[0]);
     await expectWholeLog(oversized[1]! + 1);
   });
@@ -318,7 +314,7 @@ describe.each(layouts)('with storage %s and large entries, a drain', (layout) =>
     await kill();
     await start();
     await endPeriods(1);
-    await until(() => journalBlocks() === 16);
+    await watchFor(() => journalBlocks() === 16);
     await expectWholeLog(last);
   });
 });
@@ -498,12 +494,12 @@ describe('requirement 4: a disk that fills up loses nothing', () => {
     'is draining': async () => {
       await write(150);
       await endPeriods(storageLimits.quietPeriodsMin + 1);
-      await until(() => moved.length > 0);
+      await watchFor(() => moved.length > 0);
     },
     'is shrinking': async () => {
       await write(150);
       await endPeriods(storageLimits.quietPeriodsMin + 1);
-      await until(() => moved.at(-1) === last);
+      await watchFor(() => moved.at(-1) === last);
     },
   };
 
@@ -530,7 +526,7 @@ describe('requirement 4: a disk that fills up loses nothing', () => {
     await log.compact(last - 20, metaAt(last, 1));
     expect(moved).toEqual([]);
     await endPeriods(1);
-    await until(() => journalBlocks() === 16);
+    await watchFor(() => journalBlocks() === 16);
     await expectWholeLog(last - 19);
   });
 });

@@ -13,6 +13,7 @@ import { RespListener } from '../../../src/server/resp/resp-listener.js';
 import { freePorts } from '../../../src/testing/ports.js';
 import { waitFor } from '../../harness/processes/clusters.js';
 import { childrenOf } from '../../harness/processes/shared/child-processes.js';
+import { watchFor } from '../../harness/processes/shared/wait-for.js';
 import { type Client, encode, type Given } from '../../harness/scenario/index.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { blockedAt, clientsOf } from '../../harness/scenario/situations.js';
@@ -40,11 +41,6 @@ const warnings = () =>
     .filter(({ level }) => level === 'warn')
     .map(({ text }) => text)
     .filter((text) => text.includes('I/O process'));
-
-/** Checks the condition once per event loop iteration. */
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => setImmediate(resolve));
-}
 
 /** Opens a further port whose I/O process runs this text, as no setting chooses the program. */
 async function startProgram(text: string) {
@@ -144,11 +140,11 @@ describe('clients of I/O processes', () => {
     const send = vi.spyOn(child, 'send');
     child.kill('SIGSTOP');
     const clients = await Promise.all(Array.from({ length: 20 }, () => open()));
-    await until(() => node.server.clients.size === clients.length);
+    await watchFor(() => node.server.clients.size === clients.length);
     expect(send.mock.calls.length).toBeLessThanOrEqual(2);
     for (const client of clientsOf(node).slice(0, 10)) client.close();
     child.kill('SIGCONT');
-    await until(() => clients.filter(({ closed }) => closed).length === 10);
+    await watchFor(() => clients.filter(({ closed }) => closed).length === 10);
     for (const client of clients.filter(({ closed }) => !closed)) {
       expect(await client.ask('PING\r\n', 7)).toBe('+PONG\r\n');
       client.close();
@@ -168,7 +164,7 @@ describe('clients of I/O processes', () => {
     const { stats } = node.server;
     let before = stats.commands;
     let mostPerIteration = 0;
-    await until(() => {
+    await watchFor(() => {
       mostPerIteration = Math.max(mostPerIteration, stats.commands - before);
       before = stats.commands;
       return client.closed;
@@ -321,7 +317,7 @@ describe('an element for a client of an I/O process', () => {
     [pid] = pids() as [number];
     worker = await open();
     worker.send(encode('BLPOP', 'k', '0'));
-    await until(() => blockedAt(node).length === 1);
+    await watchFor(() => blockedAt(node).length === 1);
     // The node itself serves this client.
     vi.spyOn(IoProcesses.prototype, 'take').mockReturnValue(null);
     producer = await open();
@@ -335,7 +331,7 @@ describe('an element for a client of an I/O process', () => {
     process.kill(pid, 'SIGSTOP');
     await push();
     const [client] = clientsOf(node);
-    await until(() => !client!.session.blocked && client!.buffers.waitingBytes === 0);
+    await watchFor(() => !client!.session.blocked && client!.buffers.waitingBytes === 0);
     // A node that did not wait for the process would log the delivery before these writes.
     for (let write = 0; write < 10; write++) await producer.ask(encode('SET', 'other', '1'), 5);
   }
@@ -345,14 +341,14 @@ describe('an element for a client of an I/O process', () => {
     expect(node.group.state.handedOut.count).toBe(1);
     process.kill(pid, 'SIGCONT');
     expect(await worker.take(job.length)).toBe(job);
-    await until(() => node.group.state.handedOut.count === 0);
+    await watchFor(() => node.group.state.handedOut.count === 0);
     expect(await jobs()).toBe(':0\r\n');
   });
 
   it('returns if the node closes the connection before', async () => {
     await pushUnsent();
     await producer.ask(encode('CLIENT', 'KILL', 'SKIPME', 'yes'), 4);
-    await until(() => node.group.state.handedOut.count === 0);
+    await watchFor(() => node.group.state.handedOut.count === 0);
     expect(await jobs()).toBe(':1\r\n');
   });
 
@@ -366,7 +362,7 @@ describe('an element for a client of an I/O process', () => {
   it('does not return if the client resets the connection when it has read it', async () => {
     worker.socket.once('data', () => worker.socket.resetAndDestroy());
     await push();
-    await until(() => clientsOf(node).length === 1 && node.group.state.handedOut.count === 0);
+    await watchFor(() => clientsOf(node).length === 1 && node.group.state.handedOut.count === 0);
     // An element that returned would be in the log before these writes.
     for (let write = 0; write < 10; write++) await producer.ask(encode('SET', 'other', '1'), 5);
     expect(await jobs()).toBe(':0\r\n');
@@ -376,7 +372,7 @@ describe('an element for a client of an I/O process', () => {
     await producer.ask(encode('CONFIG', 'SET', 'lost-pops', 'return-on-reset'), 5);
     worker.socket.pause();
     await push();
-    await until(() => node.group.state.handedOut.count === 0);
+    await watchFor(() => node.group.state.handedOut.count === 0);
     worker.socket.resetAndDestroy();
     await expect.poll(jobs).toBe(':1\r\n');
   });

@@ -1,6 +1,6 @@
 /** Shows the cluster as this node sees it, and the members that are closest to a location. */
 
-import type { ClusterNode } from '../../../group/group.js';
+import type { ClusterNode } from '../../../group/cluster-node.js';
 import { canServe } from '../../../group/nodes.js';
 import { formatHostPort } from '../../../net/host-port.js';
 import type { Server } from '../../../server/server.js';

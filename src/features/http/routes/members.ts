@@ -4,7 +4,7 @@
  * because the leader may have changed.
  */
 
-import type { ClusterNode } from '../../../group/group.js';
+import type { ClusterNode } from '../../../group/cluster-node.js';
 import { ask } from '../ask.js';
 import { confirmAt } from '../confirm-login.js';
 import { type Exchange, parseJsonObject, sendNoContent } from '../exchange.js';

@@ -4,7 +4,7 @@
  */
 
 import { checkNames } from '../../../group/findings.js';
-import type { KeyspaceInfo, RaftNumbers } from '../../../group/group.js';
+import type { KeyspaceInfo, RaftNumbers } from '../../../group/group-report.js';
 import { LatencyHistogram } from '../../../group/latency-histogram.js';
 import type { DiskSpace } from '../../../group/node-reports.js';
 import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';

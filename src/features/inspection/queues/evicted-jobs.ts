@@ -4,7 +4,8 @@
  */
 
 import { duration, finding } from '../../../group/findings.js';
-import type { Group, GroupReport } from '../../../group/group.js';
+import type { Group } from '../../../group/group.js';
+import type { GroupReport } from '../../../group/group-report.js';
 import type { Finding } from '../../../group/node-reports.js';
 import type { Clock } from '../../../ports.js';
 

@@ -1,6 +1,7 @@
 /** Shows each node in detail and the leadership history, for people who operate a cluster. */
+
+import type { ClusterNode } from '../../../group/cluster-node.js';
 import { mergeFindings, mergeNotices, unreachable } from '../../../group/findings.js';
-import type { ClusterNode } from '../../../group/group.js';
 import {
   countUncertainWrites,
   leadershipHistorySetting,

@@ -3,8 +3,9 @@
  * fresh data. It then runs asynchronously, checks permissions, and writes a single reply.
  */
 
-import type { Origin, Refusal, SessionReadSpec } from '../../../group/group.js';
+import type { Refusal, SessionReadSpec } from '../../../group/group.js';
 import { seenBy } from '../../../group/nodes.js';
+import type { Origin } from '../../../group/origin.js';
 import { noAuth, refusalText } from '../../../group/refusals.js';
 import type { Args } from '../../../resp/args.js';
 import { ReplyBuffer } from '../../../resp/reply-buffer.js';

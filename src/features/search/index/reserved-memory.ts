@@ -3,7 +3,9 @@
  * same everywhere. So the leader writes its indexes' size to the log, and every node subtracts that
  * from the memory available to keys.
  */
-import type { Group, MemoryReport, SharedSettings } from '../../../group/group.js';
+import type { Group } from '../../../group/group.js';
+import type { MemoryReport } from '../../../group/group-report.js';
+import type { SharedSettings } from '../../../group/shared-settings.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { searchLimits } from '../limits.js';
 

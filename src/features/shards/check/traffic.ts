@@ -2,7 +2,7 @@
  * The part of `SHARD-CHECK` that watches this node's commands, and counts those that would fail or
  * behave differently on a shard, such as commands whose keys are in different slots.
  */
-import type { Origin } from '../../../group/group.js';
+import type { Origin } from '../../../group/origin.js';
 import type { Args } from '../../../resp/args.js';
 import { Client } from '../../../server/clients/client.js';
 import { programOf } from '../../../server/map-readers.js';

@@ -2,7 +2,7 @@
  * The requests that shards send each other, and their responses. They travel as JSON, and shards
  * that run different releases must understand each other.
  */
-import type { SettingPairs } from '../../../group/group.js';
+import type { SettingPairs } from '../../../group/shared-settings.js';
 import type { Shard, ShardNews, Stamp, Standing } from '../../../statemachine/api/shards.js';
 import type { Setup } from '../setup/own-setup.js';
 import type { ShardReport } from '../shapes/shards.js';

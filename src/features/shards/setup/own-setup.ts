@@ -1,6 +1,6 @@
 /** Summarizes this shard's functions and settings, so that shards can detect when theirs differ. */
 import { createHash } from 'node:crypto';
-import type { SettingPairs } from '../../../group/group.js';
+import type { SettingPairs } from '../../../group/shared-settings.js';
 import { commandLimits, sharedValue } from '../../../group/shared-values.js';
 import type { Server } from '../../../server/server.js';
 import { settingsTable } from '../../../settings/settings-table.js';

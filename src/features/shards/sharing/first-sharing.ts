@@ -3,7 +3,7 @@
  * replace those of every other shard.
  */
 
-import { type SettingPairs, userPrefix } from '../../../group/group.js';
+import { type SettingPairs, userPrefix } from '../../../group/shared-settings.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
 import { tokenPrefix } from '../../../server/acl/tokens.js';

@@ -2,8 +2,9 @@
  * Sends console logouts to the other shards, which may be running requests and jobs for those
  * logins. A logout is never undone, so it doesn't have to go through the ordering shard.
  */
-import type { SettingPairs } from '../../../group/group.js';
+
 import { changeRefusal } from '../../../group/refusals.js';
+import type { SettingPairs } from '../../../group/shared-settings.js';
 import { Args } from '../../../resp/args.js';
 import type { Server } from '../../../server/server.js';
 import { answeringShards } from '../../../statemachine/api/shards.js';

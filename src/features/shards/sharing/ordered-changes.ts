@@ -3,8 +3,8 @@
  * first, and the client's node then syncs all other shards before it replies.
  */
 
-import type { SettingPairs } from '../../../group/group.js';
-import { ifUnchanged } from '../../../group/group.js';
+import type { SettingPairs } from '../../../group/shared-settings.js';
+import { ifUnchanged } from '../../../group/shared-settings.js';
 import type { AclOutcome, ChangeRoute } from '../../../server/acl/acl-changes.js';
 import type { Server } from '../../../server/server.js';
 import { policyFlags, policySetting } from '../../../statemachine/api/admission.js';

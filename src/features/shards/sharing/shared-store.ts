@@ -4,13 +4,13 @@
  * write that was computed from a stale state is never logged.
  */
 
+import { changeRefusal } from '../../../group/refusals.js';
 import {
   blockedUsersSetting,
   ifUnchanged,
   type SettingPairs,
   userPrefix,
-} from '../../../group/group.js';
-import { changeRefusal } from '../../../group/refusals.js';
+} from '../../../group/shared-settings.js';
 import { Args } from '../../../resp/args.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';

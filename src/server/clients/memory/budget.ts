@@ -2,11 +2,11 @@
  * Divides the memory budget that all of a node's clients share (`maxmemory-clients`) into pools.
  */
 
-import type { Group, GroupReport } from '../../../group/group.js';
+import type { Group } from '../../../group/group.js';
+import type { GroupReport } from '../../../group/group-report.js';
 import type { LargeClient } from '../../../group/node-reports.js';
 import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
-import type { ClientBuffers } from '../client-buffers.js';
 import { ClientEviction, type EvictableClient, type EvictionParts } from './client-eviction.js';
 import { LeaderBacklog, type LeaderBacklogParts } from './leader-backlog.js';
 import { budgetLimits } from './limits.js';
@@ -20,7 +20,11 @@ const largestMax = 3;
 
 /** A client as the budget sees it. */
 interface BudgetedClient extends EvictableClient {
-  readonly buffers: Pick<ClientBuffers, 'totalBytes' | 'check' | 'isWaitingForMemory'>;
+  readonly buffers: {
+    readonly totalBytes: number;
+    readonly isWaitingForMemory: boolean;
+    check(): void;
+  };
 }
 
 export interface BudgetParts extends EvictionParts, LeaderBacklogParts {

@@ -66,7 +66,7 @@ export function lostKeysText(verdict: Verdict): string {
  * `save` is called again and must start over. Keys that the target can't read are recorded in the
  * verdict. `indexes` is the result of indexLines().
  */
-export async function readRdb(
+export async function exportRdb(
   { nodes, operator, target }: ExportOptions,
   verdict: Pick<Verdict, 'lose'>,
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
