@@ -63,9 +63,10 @@ async function compare(workload: Workload, all: readonly Pair[], options: TlsOpt
     const [plain, encrypted] = both.map((each) => each.map(({ rate }) => rate));
     const cpu = both.map((each) => show(each.map(({ cpuUs }) => cpuUs))).join(' to ');
     const kept = ratioText(pairedRatio(encrypted!, plain!));
+    // A workload that restarts a node loses track of its CPU time.
+    const cpuText = cpu.includes('NaN') ? '' : `${cpu} µs of CPU time, `;
     console.log(
-      `  ${name}: ${show(plain!)} to ${show(encrypted!)} per second, ` +
-        `${cpu} µs of CPU time, keeps ${kept}`,
+      `  ${name}: ${show(plain!)} to ${show(encrypted!)} per second, ${cpuText}keeps ${kept}`,
     );
   }
 }
