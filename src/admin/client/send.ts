@@ -27,6 +27,7 @@ const pauseMs = 200;
 const streaming = /^([ps]?(un)?subscribe|monitor|p?sync|hello 3|client reply)( |$)/;
 /** After these, another connection would give a command a different meaning. */
 const stateful = /^(select|multi|watch|auth|hello|readonly|asking|client)( |$)/;
+const transactionBoundary = /^(multi|exec|discard|reset)( |$)/;
 
 const nameOf = (words: Words) => words.slice(0, 2).join(' ').toLowerCase();
 
@@ -57,6 +58,10 @@ export async function* sendCommands(
   const unsupported = commands.find((words) => streaming.test(nameOf(words)));
   if (unsupported !== undefined) {
     throw new CommandError(`${unsupported[0]} doesn't have a single reply, so use redis-cli`, 2);
+  }
+  const lastBoundary = commands.map(nameOf).findLast((name) => transactionBoundary.test(name));
+  if (lastBoundary === 'multi') {
+    throw new CommandError('MULTI has no EXEC after it, so nothing was sent', 2);
   }
   const connection = new Connection(finder.find());
   try {

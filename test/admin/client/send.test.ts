@@ -91,6 +91,7 @@ describe('send', () => {
   it.each([
     ['set a b\nauth "hush', 'line 2 has unbalanced quotes'],
     ['set a b\nsubscribe news', "subscribe doesn't have a single reply, so use redis-cli"],
+    ['multi\nexec\nMULTI\nset a b', 'MULTI has no EXEC after it, so nothing was sent'],
     [' \n', 'there is no command to send'],
   ])('sends nothing of %j', async (text, error) => {
     const { port, received } = await serve();
