@@ -59,8 +59,8 @@ export async function* sendCommands(
   if (unsupported !== undefined) {
     throw new CommandError(`${unsupported[0]} doesn't have a single reply, so use redis-cli`, 2);
   }
-  const lastBoundary = commands.map(nameOf).findLast((name) => transactionBoundary.test(name));
-  if (lastBoundary === 'multi') {
+  const boundaries = commands.map(nameOf).filter((name) => transactionBoundary.test(name));
+  if (boundaries.at(-1) === 'multi') {
     throw new CommandError('MULTI has no EXEC after it, so nothing was sent', 2);
   }
   const connection = new Connection(finder.find());
