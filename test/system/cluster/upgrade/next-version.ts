@@ -12,7 +12,7 @@ ownBundle.isWanted = false;
 const level = ++thisBuild.level;
 
 const shout = writeSpec(
-  500,
+  511,
   'shout',
   3,
   { level, summary: 'Sets a key to a value in capitals.', syntax: 'key value' },
