@@ -6,6 +6,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { compiledModules } from './test/harness/compiled-modules.ts';
 import { leftOutReporter } from './test/harness/tiers/left-out.ts';
+import { LongestFirst } from './test/harness/tiers/longest-first.ts';
 import { readTests, tierOf } from './test/harness/tiers/tiers.ts';
 
 type Project = TestProjectInlineConfiguration;
@@ -127,6 +128,7 @@ const covered = ['client', 'features', 'node', 'raft', 'server', 'statemachine',
 export default defineConfig({
   test: {
     exclude: leftOut,
+    sequence: { sequencer: LongestFirst },
     maxWorkers,
     tags: [{ name: 'release', description: 'A long test, which only `test:release` runs.' }],
     ...(isOneTier && { tagsFilter: ['!release'] }),
