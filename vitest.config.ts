@@ -105,8 +105,11 @@ if (process.env.IO_PROCESSES) process.env.TGCACHE_IO_PROCESSES = process.env.IO_
 
 const longTimeoutMs = 900_000;
 
+/** Only the release check has system tests that may need the whole time. */
+const testTimeout = form === 'system' ? longTimeoutMs / 2 : longTimeoutMs;
+
 /** These files run one at a time, after all others. */
-const alone = { ...shared, maxWorkers: 1, sequence: { groupOrder: 2 }, testTimeout: longTimeoutMs };
+const alone = { ...shared, maxWorkers: 1, sequence: { groupOrder: 2 }, testTimeout };
 const together = { ...alone, maxWorkers: usesBuild ? maxWorkers : 1, sequence: { groupOrder: 1 } };
 /** The full sizes put more load on their nodes, and so run one at a time. */
 const withRealNodes = isFullSize ? alone : together;
