@@ -69,6 +69,7 @@ export class UnappliedKeys {
       this.note(entry);
       // Otherwise, the last entry would stay in memory, however large it is.
       this.reader.close();
+      this.args.release();
     }
     this.applied = appliedIndex;
     this.nextDueMs = keyspace.nextDeadlineMs() || Number.POSITIVE_INFINITY;

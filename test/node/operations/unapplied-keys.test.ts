@@ -2,6 +2,8 @@
  * A follower with a lease trusts the key positions of the entries that it has not applied. So no
  * write may change a key of which it says that the entry leaves it alone.
  */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { UnappliedKeys } from '../../../src/node/operations/unapplied-keys.js';
@@ -89,4 +91,24 @@ it('no write changes a key that it is said to leave alone', () => {
     compared += before.filter((each) => !each.endsWith('absent')).length;
   }
   expect(compared).toBeGreaterThan(10 * rounds * names.length);
+});
+
+it.each([10, 5_000_000])("doesn't keep an entry with %i bytes after scanning it", async (bytes) => {
+  const log = new CommandMachine();
+  log.run('SET', 'key', 'x'.repeat(bytes));
+  const unapplied = new UnappliedKeys();
+  const scanCopy = () => {
+    const [data, index] = [new Uint8Array(log.entries.at(-1)!), log.machine.appliedIndex + 1];
+    const entryAt = () => ({ kind: 'command', index, data });
+    const core = { term: 1, lastLogIndex: index, entryAt } as unknown as RaftCore;
+    expect(unapplied.check(core, log.machine)).toBe(true);
+    return new WeakRef(data.buffer);
+  };
+  const entry = scanCopy();
+  // A weak reference holds its target until the end of the current job.
+  await new Promise((resolve) => setImmediate(resolve));
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  expect(entry.deref()?.byteLength).toBeUndefined();
+  expect(unapplied.isUnaffected(specOf('get'), argsOf('get', 'key'), 0, 0)).toBe(false);
 });
