@@ -5,7 +5,7 @@ import { leaderOf, type NodeStatus } from '../src/admin/client/status.js';
 import { findingsIn, noticesIn } from '../src/admin/client/status-findings.js';
 import { CommandError } from '../src/admin/command-error.js';
 import { duration } from '../src/group/findings.js';
-import type { Finding, Notice } from '../src/group/node-reports.js';
+import type { Finding, NoticeReport } from '../src/group/node-reports.js';
 
 interface Summary {
   /** Only a shard has a name. */
@@ -16,7 +16,7 @@ interface Summary {
   readonly nodes: readonly NodeStatus[];
   /** Findings are problems, which fail `--check`. Notices are only advice. */
   readonly findings: readonly Finding[];
-  readonly notices: readonly Notice[];
+  readonly notices: readonly NoticeReport[];
 }
 
 export function summaryOf(nodes: readonly NodeStatus[]): Summary {

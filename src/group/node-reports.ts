@@ -223,7 +223,7 @@ export interface MemoryFacts {
   readonly warning: string | null;
 }
 
-/** A current problem that an operator should fix. */
+/** A failed health check: either a problem that an operator should fix, or only a notice. */
 export interface Finding {
   /** The name of the check, such as `hung-disk`. */
   readonly check: string;
@@ -235,19 +235,10 @@ export interface Finding {
   readonly remedy: string;
 }
 
-/**
- * Something that an operator should look at, such as a setting that has no effect. Unlike a
- * finding, it doesn't affect exit codes or alerts.
- */
-export interface Notice {
-  /** The name of the check, such as `ignored-setting`. */
-  readonly check: string;
+/** A notice as `INFO`, the HTTP API and other nodes see it, where nodes can share one entry. */
+export interface NoticeReport extends Omit<Finding, 'node'> {
   /** The affected nodes. Empty if the notice concerns the whole cluster. */
   readonly nodes: readonly string[];
-  /** A description of the problem. */
-  readonly cause: string;
-  /** What to do about the problem. */
-  readonly remedy: string;
 }
 
 /** What a node reports about itself. */
@@ -301,7 +292,7 @@ export interface NodeFacts {
   readonly health: NodeHealth;
   /** The problems that this node has detected. */
   readonly findings: readonly Finding[];
-  readonly notices: readonly Notice[];
+  readonly notices: readonly NoticeReport[];
   /**
    * The result of the last comparison of all nodes' data (`equal`, `different`, `disputed` or `not
    * checked`), and its age in milliseconds. Absent until the first comparison.

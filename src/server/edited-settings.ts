@@ -4,10 +4,11 @@
  * applies it as CONFIG SET would, so nothing depends on the leader, which may run an older release.
  */
 
+import { notice } from '../group/findings.js';
 import type { Group } from '../group/group.js';
 import type { GroupReport } from '../group/group-report.js';
 import type { MemberRow, Membership } from '../group/membership.js';
-import type { Notice } from '../group/node-reports.js';
+import type { Finding } from '../group/node-reports.js';
 import { changeRefusal } from '../group/refusals.js';
 import type { SettingPairs, SharedSettings } from '../group/shared-settings.js';
 import { isFormed } from '../group/shared-values.js';
@@ -86,7 +87,7 @@ export class EditedSettings {
     return this.read().forgetRemoved(names);
   }
 
-  notices(): Notice[] {
+  notices(): Finding[] {
     if (this.isUndecided) return [];
     const configured = this.read();
     return [
@@ -232,18 +233,20 @@ export class EditedSettings {
     };
   }
 
-  private pendingNotices(edit: Values): Notice[] {
+  private pendingNotices(edit: Values): Finding[] {
     const obstacle = this.obstacleTo(edit) ?? failureObstacle(this.failure);
     if (obstacle === null) return [];
-    return Object.keys(edit).map((name) => ({
-      check: 'pending-edit',
-      nodes: [this.parts.nodeId],
-      cause: `The edited ${name} isn't in force yet, because ${obstacle.reason}.`,
-      remedy: obstacle.remedy,
-    }));
+    return Object.keys(edit).map((name) =>
+      notice(
+        'pending-edit',
+        this.parts.nodeId,
+        `The edited ${name} isn't in force yet, because ${obstacle.reason}.`,
+        obstacle.remedy,
+      ),
+    );
   }
 
-  private leftoverNotices(name: string, value: string): Notice[] {
+  private leftoverNotices(name: string, value: string): Finding[] {
     const { settings, acl } = this.parts;
     const isPassword = name === passwordSetting;
     const usual = settings.defaultValue(name);
@@ -254,12 +257,12 @@ export class EditedSettings {
     if (!isLeftOver) return [];
     const setting = isPassword ? name : `${name} '${value}'`;
     return [
-      {
-        check: 'leftover-setting',
-        nodes: [],
-        cause: `No voter is configured with ${name} any more, but ${setting} is still in force.`,
-        remedy: `Run CONFIG SET ${name} '${usual}' to reset it, or configure it again to keep it.`,
-      },
+      notice(
+        'leftover-setting',
+        null,
+        `No voter is configured with ${name} any more, but ${setting} is still in force.`,
+        `Run CONFIG SET ${name} '${usual}' to reset it, or configure it again to keep it.`,
+      ),
     ];
   }
 

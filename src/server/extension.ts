@@ -4,7 +4,7 @@
  */
 
 import type { SessionReadSpec } from '../group/group.js';
-import type { Finding, Notice } from '../group/node-reports.js';
+import type { Finding } from '../group/node-reports.js';
 import type { RpcHandlers } from '../group/peer-rpc.js';
 import type { Args } from '../resp/args.js';
 import type { KeySpec, WriteSpec } from '../statemachine/api/specs.js';
@@ -96,12 +96,10 @@ export interface Extension {
    */
   readonly checks?: readonly (() => void)[];
   /**
-   * Returns what is wrong now. It is called every second, so it must be cheap. The findings may
-   * only name keys if there is a `viewer` who is allowed to see them.
+   * Returns the current problems and notices. It is called every second, so it must be cheap. They
+   * may only name keys if there is a `viewer` who is allowed to see them.
    */
   findings?(viewer?: Client): readonly Finding[];
-  /** Like findings, notices may only name keys that `viewer` is allowed to see. */
-  notices?(viewer?: Client): readonly Notice[];
   /** Returns the size of the data that it derives from keys, which counts toward `used_memory`. */
   usedBytes?(): number;
   /**

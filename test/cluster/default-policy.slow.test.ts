@@ -12,7 +12,7 @@ import { moveSlots, rangeOfKey, startShards } from '../harness/scenario/shards.j
 const value = 'x'.repeat(1000);
 const policyAt = async (node: ScenarioNode) =>
   ((await node.command('CONFIG', 'GET', 'maxmemory-policy')) as string[])[1];
-const findingsAt = (node: ScenarioNode) => node.server.diagnosis.findings();
+const findingsAt = (node: ScenarioNode) => node.server.diagnosis.problems();
 const checksAt = (node: ScenarioNode) => findingsAt(node).map(({ check }) => check);
 
 async function write(node: ScenarioNode, prefix: string, count: number): Promise<void> {

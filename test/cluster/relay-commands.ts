@@ -30,4 +30,4 @@ export async function fill(node: ScenarioNode, key = 'p:k', ...options: string[]
 }
 
 export const causesAt = (node: ScenarioNode) =>
-  node.server.diagnosis.findings().map(({ cause }) => cause);
+  node.server.diagnosis.problems().map(({ cause }) => cause);

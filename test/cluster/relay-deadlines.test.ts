@@ -190,7 +190,7 @@ it('migrating slots bring their deadline, and the earlier one wins', async () =>
   expect(await b.leader.command('GET', '{p}:k')).toBe('row');
   await pass(10_000);
   expect(await b.leader.command('GET', '{p}:k')).toBeNull();
-  expect([a, b].map(({ leader }) => leader.server.diagnosis.findings().length)).toEqual([0, 1]);
+  expect([a, b].map(({ leader }) => leader.server.diagnosis.problems().length)).toEqual([0, 1]);
 
   await prove(b.leader, 60_000, prefix);
   await moveSlots(b, a, rangeOfKey(prefix));
@@ -218,7 +218,7 @@ it('keys are reloadable in the relayed database, until the prefix is retired', a
 
 it('a finding and a metric report a passed deadline, with the cause', async () => {
   const node = await startProven();
-  const causes = () => node.server.diagnosis.findings().map(({ cause }) => cause);
+  const causes = () => node.server.diagnosis.problems().map(({ cause }) => cause);
   const metric = async () =>
     /^tgcache_relay_overdue.*/m.exec((await node.http('GET', '/metrics')).body.toString())?.[0];
   expect([causes(), await metric()]).toEqual([[], 'tgcache_relay_overdue{db="0",prefix="p:"} 0']);

@@ -107,7 +107,7 @@ it('RELAYED needs a deadline with a proof, and a finding says where one is missi
   await client.call('SELECT', 3);
   const [position] = (await client.call('TGCACHE', 'GET', 'p:a:k')) as string[];
   expect(await client.call('SET', 'p:a:k', 'row', 'IFUNCHANGED', position!, 'RELAYED')).toBeNull();
-  expect(node.server.diagnosis.findings()).toMatchObject([
+  expect(node.server.diagnosis.problems()).toMatchObject([
     {
       cause: `Fills under 'p:a:' in database 3 ${refused} That prefix is relayed in database 0.`,
       remedy: expect.stringContaining('--db 3'),

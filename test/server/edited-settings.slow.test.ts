@@ -1,6 +1,6 @@
 /** A shared setting that was edited in the nodes' configuration takes effect through restarts. */
 import { describe, expect, it } from 'vitest';
-import type { Notice } from '../../src/group/node-reports.js';
+import type { NoticeReport } from '../../src/group/node-reports.js';
 import { newestLevel, oldestPeer } from '../../src/levels.js';
 import { hashPassword } from '../../src/server/acl/passwords.js';
 import { backupOf } from '../harness/scenario/backups.js';
@@ -39,7 +39,7 @@ async function start(set: Record<string, string> = {}) {
 const valueAt = async (node: ScenarioNode, name: string) =>
   ((await node.command('CONFIG', 'GET', name)) as string[])[1];
 
-const noticesOf = (node: ScenarioNode, check: string): Notice[] =>
+const noticesOf = (node: ScenarioNode, check: string): NoticeReport[] =>
   node.server.diagnosis.notices().filter((notice) => notice.check === check);
 
 const warningsOf = (node: ScenarioNode) =>

@@ -8,7 +8,8 @@ import type {
   NodeRow,
 } from '../../src/features/inspection/shapes/nodes.js';
 import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
-import { mergeFindings, remedies, unreachable } from '../../src/group/findings.js';
+import { mergeFindings, unreachable } from '../../src/group/findings.js';
+import { healthChecks } from '../../src/group/health-checks.js';
 import { type FindingRow, findingRow } from '../../web/data/summary.js';
 import { noLeaderDetails, whyNotLead } from '../../web/pages/nodes/health.js';
 import { nodeFindings, nodeStats } from '../../web/pages/nodes/summary.js';
@@ -136,7 +137,9 @@ it('a node that is cut off reports an unknown state, with one row per finding', 
       'warning: n3 is unreachable.',
     ],
   });
-  expect(nodeFindings({ ...nodes, findings }, null, now)[2]!.remedy).toBe(remedies.unreachable);
+  expect(nodeFindings({ ...nodes, findings }, null, now)[2]!.remedy).toBe(
+    healthChecks.unreachable.remedy,
+  );
 });
 
 it('reports an outage only if a majority responds and follows no leader', () => {

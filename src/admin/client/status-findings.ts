@@ -1,6 +1,13 @@
 /** Combines the problems and notices that nodes report with those that only a client can see. */
-import { finding, mergeFindings, mergeNotices, unreachable } from '../../group/findings.js';
-import type { Finding, Notice } from '../../group/node-reports.js';
+import {
+  finding,
+  mergeFindings,
+  mergeNotices,
+  notice,
+  reportOf,
+  unreachable,
+} from '../../group/findings.js';
+import type { Finding, NoticeReport } from '../../group/node-reports.js';
 import { leadershipIn } from './leadership.js';
 import { errorForPeople } from './refusals.js';
 import type { NodeStatus } from './status.js';
@@ -34,44 +41,37 @@ function findingsAbout(status: NodeStatus, isBlind: boolean): Finding[] {
   if (refusal !== null) {
     const reason = errorForPeople(refusal).replace(/\.$/, '');
     const cause = `The status of ${node} is not known: ${reason}.`;
-    return [{ ...finding('unreachable', node, cause), remedy: 'Fix that, and try again.' }];
+    return [finding('unreachable', node, cause, 'Fix that, and try again.')];
   }
   if (role === 'starting') return [finding('lagging', node, `${node} is still starting.`)];
   if (isBlind && connectionError !== undefined) {
     const cause = `Couldn't connect to ${address} (${connectionError}).`;
     const remedy = 'Check that the node is running, and that this is its client port.';
-    return [{ ...finding('unreachable', node, cause), remedy }];
+    return [finding('unreachable', node, cause, remedy)];
   }
   const isLost = role === 'down' || role === 'paused' || role === 'no answer';
   return isLost ? [unreachable(node, null)] : [];
 }
 
-export function noticesIn(nodes: readonly NodeStatus[]): Notice[] {
+export function noticesIn(nodes: readonly NodeStatus[]): NoticeReport[] {
   const reported = nodes.flatMap(({ notices = [] }) => notices);
-  return mergeNotices([...reported, ...mixedPasswords(nodes), ...unjoined(nodes)]);
+  const seen = [...mixedPasswords(nodes), ...unjoined(nodes)];
+  return mergeNotices([...reported, ...seen.map(reportOf)]);
 }
 
-function mixedPasswords(nodes: readonly NodeStatus[]): Notice[] {
-  const open = nodes.filter(({ requiresPassword }) => requiresPassword === false);
-  if (open.length === 0 || !nodes.some(({ requiresPassword }) => requiresPassword)) return [];
-  return [
-    {
-      check: 'mixed-passwords',
-      nodes: open.map(({ node }) => node),
-      cause: 'Clients can access all keys here without a password, although other nodes need one.',
-      remedy: 'Set requirepass on every node.',
-    },
-  ];
+function mixedPasswords(nodes: readonly NodeStatus[]): Finding[] {
+  if (!nodes.some(({ requiresPassword }) => requiresPassword)) return [];
+  const cause =
+    'Clients can access all keys here without a password, although other nodes need one.';
+  return nodes
+    .filter(({ requiresPassword }) => requiresPassword === false)
+    .map(({ node }) => notice('mixed-passwords', node, cause, 'Set requirepass on every node.'));
 }
 
-/** Returns a notice for each member that was added to the cluster but has never connected. */
-function unjoined(nodes: readonly NodeStatus[]): Notice[] {
+function unjoined(nodes: readonly NodeStatus[]): Finding[] {
+  const cause = 'This member was added to the cluster, but has never connected.';
+  const remedy = "Start it, and check its peer address in 'member list'. Otherwise, remove it.";
   return nodes
     .filter(({ role }) => role === 'unjoined')
-    .map(({ node }) => ({
-      check: 'unjoined-member',
-      nodes: [node],
-      cause: 'This member was added to the cluster, but has never connected.',
-      remedy: "Start it, and check its peer address in 'member list'. Otherwise, remove it.",
-    }));
+    .map(({ node }) => notice('unjoined-member', node, cause, remedy));
 }

@@ -3,7 +3,7 @@
  * Every request has a timeout, so nodes that are down, paused or stuck are reported as such.
  */
 
-import type { Finding, Notice } from '../../group/node-reports.js';
+import type { Finding, NoticeReport } from '../../group/node-reports.js';
 import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { defaultClientPort, httpPortOffset } from '../../settings/node-config.js';
@@ -75,7 +75,7 @@ export interface NodeStatus {
   /** Present if the node reports any problems. */
   readonly findings?: readonly Finding[];
   /** Present if a setting needs attention. */
-  readonly notices?: readonly Notice[];
+  readonly notices?: readonly NoticeReport[];
   /** The result of the last consistency check across the nodes, if there has been one. */
   readonly verification?: { readonly result: string; readonly ageMs: number };
   readonly clients: number | null;
@@ -233,7 +233,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
   const listed = <Item>(field: RegExp) =>
     [...info].filter(([name]) => field.test(name)).map(([, text]) => JSON.parse(text) as Item);
   const findings = listed<Finding>(/^finding\d+$/);
-  const notices = listed<Notice>(/^notice\d+$/);
+  const notices = listed<NoticeReport>(/^notice\d+$/);
   return {
     node: info.get('node_id') || endpoint.id,
     address: formatHostPort(endpoint.address),

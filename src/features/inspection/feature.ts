@@ -37,8 +37,8 @@ export const inspection: HttpFeature<Inspection> = {
       findings: (viewer) => [
         ...parts.evictedJobs.findings(),
         ...parts.stuckQueues.findings(viewer),
+        ...parts.prefixNotice.notices(viewer),
       ],
-      notices: (viewer) => parts.prefixNotice.notices(viewer),
     };
   },
   routes: inspectionRoutes,

@@ -60,7 +60,7 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     memory: report.memory.facts(),
     health: parts.group.health.own,
     notices: parts.diagnosis.notices(),
-    findings: parts.diagnosis.findings(),
+    findings: parts.diagnosis.problems(),
     ...(verification && { verification }),
   };
 }

@@ -1,6 +1,6 @@
 /** Shows the incoming links in INFO, metrics and findings. Only the leader knows their state. */
-import { duration, finding } from '../../group/findings.js';
-import type { Finding, LinkStatus, Notice } from '../../group/node-reports.js';
+import { duration, finding, notice } from '../../group/findings.js';
+import type { Finding, LinkStatus } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
 import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';
 import { replacedText } from './line-texts.js';
@@ -29,15 +29,15 @@ export function linkFindings({ name, state, behindMs, server, error }: LinkStatu
 }
 
 /** Warns about prefixes whose home is another cluster, but whose keys no link is copying. */
-export function linkNotices(settings: Settings): Notice[] {
+export function linkNotices(settings: Settings): Finding[] {
   return [...allPrefixStates(settings)].flatMap(([prefix, { own, home, links }]) => {
     if (home === null || home.home === own || links.length > 0) return [];
-    return {
-      check: 'missing-link',
-      nodes: [],
-      cause: `The keys under '${prefix}' are stale: no link copies them from their home.`,
-      remedy: `Add a link from '${home.home}' with link add --replace.`,
-    };
+    return notice(
+      'missing-link',
+      null,
+      `The keys under '${prefix}' are stale: no link copies them from their home.`,
+      `Add a link from '${home.home}' with link add --replace.`,
+    );
   });
 }
 

@@ -13,8 +13,7 @@ export const relays: HttpFeature<Extension> = {
   create: ({ server }) => ({
     subcommands: [checkCommand],
     checks: [lapseCheck(server)],
-    findings: () => relayFindings(server),
-    notices: () => relayNotices(server),
+    findings: () => [...relayFindings(server), ...relayNotices(server)],
   }),
   metrics: ({ server }) => [
     gauge(

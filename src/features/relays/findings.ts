@@ -1,6 +1,6 @@
 /** Explains why a relayed prefix's reads miss, and which mistakes are costing it hits. */
-import { duration, finding } from '../../group/findings.js';
-import type { Finding, Notice } from '../../group/node-reports.js';
+import { duration, finding, notice } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
 import type { Server } from '../../server/server.js';
 import {
   describeDatabase,
@@ -26,7 +26,7 @@ const dismissal = ' If no relay belongs here, tgcache-node relay retire dismisse
 
 export const nameOf = ({ prefix }: Place) => encodePrefix(Buffer.from(prefix, 'latin1'));
 const placeOf = (place: Place) => `'${nameOf(place)}' in database ${place.database}`;
-const found = (cause: string, remedy: string) => ({ ...finding('relay', null, cause), remedy });
+const found = (cause: string, remedy: string) => finding('relay', null, cause, remedy);
 
 /** The text comes from a client, and ends up in terminals and logs. */
 function printable(latin1: string): string {
@@ -56,15 +56,17 @@ export function relayFindings(server: Server): Finding[] {
   ];
 }
 
-export function relayNotices(server: Server): Notice[] {
+export function relayNotices(server: Server): Finding[] {
   return servedDeadlines(server)
     .filter(({ pairing }) => pairing?.watches === 'unknown')
-    .map((each) => ({
-      check: 'unwatched-prefix',
-      nodes: [],
-      cause: `No table is watched for ${placeOf(each)}, so its values may never be invalidated.`,
-      remedy: watchRemedy,
-    }));
+    .map((each) =>
+      notice(
+        'unwatched-prefix',
+        null,
+        `No table is watched for ${placeOf(each)}, so its values may never be invalidated.`,
+        watchRemedy,
+      ),
+    );
 }
 
 function explainMisses(deadline: RelayDeadline, nowMs: number): Finding {

@@ -130,8 +130,7 @@ function create(host: FeatureHost): ShardParts {
     },
     info: [{ section: 'raft', fields: () => (log.state === null ? [] : peers.infoFields()) }],
     checks: [check, () => checks.endAbandoned(), forwarding.check],
-    notices: () => shardName.notices(server.nodeId),
-    findings: () => shardFindings(log, news),
+    findings: () => [...shardFindings(log, news), ...shardName.notices(server.nodeId)],
     awaitsCommand: (client) => forwarding.receiver.awaitsReceipt(client),
     forget: forwarding.forget,
     stop() {

@@ -5,7 +5,8 @@
  * it serves none, and doesn't give clients a slot map.
  */
 
-import type { Notice } from '../../group/node-reports.js';
+import { notice } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
 import { changeRefusal, refusalText } from '../../group/refusals.js';
 import { blockedUsersSetting } from '../../group/shared-settings.js';
 import { Args } from '../../resp/args.js';
@@ -52,14 +53,14 @@ export class ShardName implements ShardRouter {
     );
   }
 
-  notices(nodeId: string): Notice[] {
+  notices(nodeId: string): Finding[] {
     const { state } = this.log;
     if (state === null || this.parts.live.shardName !== '') return [];
     const cause = "shard-name isn't set, so this shard would claim all slots if it lost its disks.";
     const remedy =
       `Run CONFIG SET shard-name ${ownShard(state).name}, and add the setting to the ` +
       'configuration file.';
-    return [{ check: 'unnamed-shard', nodes: [nodeId], cause, remedy }];
+    return [notice('unnamed-shard', nodeId, cause, remedy)];
   }
 
   unassignedError(): ShardError {

@@ -160,7 +160,7 @@ function* disputeFindings(server: Server): Iterable<Finding> {
       `The nodes agree again only because the data on ${last.overwritten.join(', ')} was ` +
       'replaced, so all of them may have wrong values.';
     const remedy = 'Once you trust the data, run cluster verify --clear.';
-    yield { ...finding('disputed-data', null, cause), remedy };
+    yield finding('disputed-data', null, cause, remedy);
   }
   // We add 1, because --before takes the first entry to leave out.
   const moments = report.snapshotInfo().disputedIndexes.map((index) => index + 1);
@@ -169,7 +169,7 @@ function* disputeFindings(server: Server): Iterable<Finding> {
   const remedy =
     `To read it, stop the node and run backup extract --before ${moments.join(' or ')}. To ` +
     'delete it, run cluster verify --clear.';
-  yield { ...finding('disputed-data', nodeId, cause), remedy };
+  yield finding('disputed-data', nodeId, cause, remedy);
 }
 
 function fileFindings({ report, nodeId, clock }: Server): Finding[] {

@@ -65,7 +65,7 @@ function create({ server }: FeatureHost): Waiting {
       () => waitingClients.tick(),
       server.faults.guarded('looking for unread lists', () => unreadLists.tick()),
     ],
-    notices: () => unreadLists.notices(),
+    findings: () => unreadLists.notices(),
     forget: (client) => waitingClients.forget(client),
   };
 }

@@ -2,7 +2,8 @@
  * Reports protected lists that take much of the memory although no client is waiting for them. They
  * may be replies that arrived after their caller timed out, which nobody will ever read.
  */
-import type { Notice } from '../../group/node-reports.js';
+import { notice } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
 import { ReadableKeys } from '../../server/acl/readable-keys.js';
 import type { Server } from '../../server/server.js';
 import { Protection, type StreamedView } from '../../statemachine/api/keys.js';
@@ -76,7 +77,7 @@ export class UnreadLists {
     if (isExample) counting.examples.push(name);
   }
 
-  notices(): Notice[] {
+  notices(): Finding[] {
     const keyspace = this.server.group.keyspace();
     const { lists, bytes, examples } = this.found;
     if (lists === 0 || !isMuch(keyspace, bytes)) return [];
@@ -84,16 +85,14 @@ export class UnreadLists {
     const such = names.length === 0 ? '' : `, such as ${names.join(', ')},`;
     const percent = Math.round((100 * bytes) / keyspace.maxmemory);
     return [
-      {
-        check: 'unread-lists',
-        nodes: [],
-        cause:
-          `Lists that no client is waiting for${such} take ${percent}% of maxmemory. They can't ` +
+      notice(
+        'unread-lists',
+        null,
+        `Lists that no client is waiting for${such} take ${percent}% of maxmemory. They can't ` +
           'be evicted, because clients have blocked on them before.',
-        remedy:
-          "The console's Queues page shows them. If they hold jobs, check their workers. If they " +
+        "The console's Queues page shows them. If they hold jobs, check their workers. If they " +
           'hold no jobs, but late replies for example, add their pattern to evictable-queues.',
-      },
+      ),
     ];
   }
 

@@ -97,7 +97,7 @@ const ownSections: readonly Section[] = [
   section(
     'Findings',
     ({ diagnosis }, client) =>
-      diagnosis.findings(client).map((each, at) => [`finding${at}`, JSON.stringify(each)]),
+      diagnosis.problems(client).map((each, at) => [`finding${at}`, JSON.stringify(each)]),
     false,
   ),
   section(

@@ -76,7 +76,7 @@ function waitingForLevel(nodeId: string, level: number): Finding {
   const remedy =
     `Make sure that every member runs ${oldestPeer.release} or later, and send ` +
     'TGCACHE RAISE-LEVEL to the leader.';
-  return { ...finding('lagging', nodeId, cause), remedy };
+  return finding('lagging', nodeId, cause, remedy);
 }
 
 function describeLag(nodeId: string, backlogMs: number): string {

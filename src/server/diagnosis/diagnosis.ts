@@ -1,10 +1,10 @@
 /**
- * Diagnoses this node's current problems, which are called findings, without using the disk or
- * other nodes. A finding that persists is logged once, and again when it is resolved.
+ * Collects this node's current findings, without using the disk or other nodes. A problem that
+ * persists is logged once, and again when it is resolved.
  */
 
-import { finding } from '../../group/findings.js';
-import type { Finding, Notice } from '../../group/node-reports.js';
+import { finding, isNotice, reportOf } from '../../group/findings.js';
+import type { Finding, NoticeReport } from '../../group/node-reports.js';
 import type { Client } from '../clients/client.js';
 import type { EditedSettings } from '../edited-settings.js';
 import type { Extensions } from '../extensions.js';
@@ -61,21 +61,25 @@ export class Diagnosis {
 
   constructor(private readonly parts: DiagnosisParts) {}
 
-  /** With `viewer`, the findings may name keys that this client is allowed to see. */
-  findings(viewer?: Client): readonly Finding[] {
-    const added = this.parts.extensions.all.flatMap(
-      (extension) => extension.findings?.(viewer) ?? [],
-    );
-    return [...withRefusals(this.parts, runChecks(this.parts)), ...this.refusals(), ...added];
+  /** With `viewer`, the problems and notices may name keys that this client is allowed to see. */
+  problems(viewer?: Client): readonly Finding[] {
+    return this.findings(viewer).filter((each) => !isNotice(each));
   }
 
-  notices(viewer?: Client): readonly Notice[] {
-    const added = this.parts.extensions.all.flatMap(
-      (extension) => extension.notices?.(viewer) ?? [],
-    );
-    const { nodeId, acl, clock, editedSettings } = this.parts;
-    const logins = findFailedLogins(nodeId, acl.log, clock.wallMs());
-    return [...findNotices(this.parts), ...editedSettings.notices(), ...logins, ...added];
+  notices(viewer?: Client): readonly NoticeReport[] {
+    return this.findings(viewer).filter(isNotice).map(reportOf);
+  }
+
+  private findings(viewer?: Client): Finding[] {
+    const { nodeId, acl, clock, editedSettings, extensions } = this.parts;
+    return [
+      ...withRefusals(this.parts, runChecks(this.parts)),
+      ...this.refusals(),
+      ...findNotices(this.parts),
+      ...editedSettings.notices(),
+      ...findFailedLogins(nodeId, acl.log, clock.wallMs()),
+      ...extensions.all.flatMap((extension) => extension.findings?.(viewer) ?? []),
+    ];
   }
 
   /**
@@ -128,7 +132,7 @@ export class Diagnosis {
     this.dueMs = nowMs + intervalMs;
     this.logIgnoredSettings();
     this.logSmallDisk();
-    const present = new Map(this.findings().map((each) => [`${each.check} ${each.node}`, each]));
+    const present = new Map(this.problems().map((each) => [`${each.check} ${each.node}`, each]));
     for (const [key, { logged, needsLeader }] of this.open) {
       if (present.has(key)) continue;
       this.open.delete(key);

@@ -2,7 +2,8 @@
  * Reports repeated failed logins. This is a notice rather than a finding, so that a stranger can't
  * make `cluster status --check` fail by guessing passwords.
  */
-import type { Notice } from '../../group/node-reports.js';
+import { notice } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
 import type { AclLog } from '../acl/acl-log.js';
 
 /** Fewer failures than this are probably typing mistakes. */
@@ -10,20 +11,19 @@ const failuresMin = 10;
 /** How long a series of failures stays reported after the last one. */
 const recentMs = 300_000;
 
-export function findFailedLogins(nodeId: string, log: AclLog, nowMs: number): Notice[] {
+export function findFailedLogins(nodeId: string, log: AclLog, nowMs: number): Finding[] {
   const failures = log
     .newest(Number.POSITIVE_INFINITY)
     .filter(({ reason, updatedMs }) => reason === 'auth' && nowMs - updatedMs < recentMs)
     .reduce((sum, { count }) => sum + count, 0);
   if (failures < failuresMin) return [];
   return [
-    {
-      check: 'failed-logins',
-      nodes: [nodeId],
-      cause:
-        `At least ${failuresMin} logins have failed recently. An application may have an old ` +
+    notice(
+      'failed-logins',
+      nodeId,
+      `At least ${failuresMin} logins have failed recently. An application may have an old ` +
         'password, or someone may be guessing one.',
-      remedy: 'Run ACL LOG there to see the users and their addresses.',
-    },
+      'Run ACL LOG there to see the users and their addresses.',
+    ),
   ];
 }

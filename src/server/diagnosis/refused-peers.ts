@@ -2,7 +2,8 @@
  * Explains an `unreachable` finding when the member responds but the handshake is refused, because
  * checking the network wouldn't help then.
  */
-import { finding, remedies } from '../../group/findings.js';
+import { finding } from '../../group/findings.js';
+import { healthChecks } from '../../group/health-checks.js';
 import type { Finding } from '../../group/node-reports.js';
 import type { PeerRefusal } from '../../ports.js';
 import type { CheckedParts } from './checks.js';
@@ -16,7 +17,7 @@ function findingOf(self: string, about: string, refusal: PeerRefusal): Finding {
     ? 'Give all nodes the same cluster-secret, and restart those that you change.'
     : "Check both nodes' logs, and correct the configuration of the one that is wrong.";
   const cause = `${by} refuses to connect with ${whom}: ${reason}.`;
-  return { ...finding('unreachable', about, cause), remedy };
+  return finding('unreachable', about, cause, remedy);
 }
 
 /**
@@ -32,7 +33,7 @@ export function withRefusals({ nodeId, group, report }: CheckedParts, found: Fin
   if (group.leader() === null) {
     const own = findingOf(nodeId, nodeId, first);
     const withRemedy = (each: Finding) =>
-      each.remedy === remedies['no-leader'] ? { ...each, remedy: own.remedy } : each;
+      each.remedy === healthChecks['no-leader'].remedy ? { ...each, remedy: own.remedy } : each;
     return [...found.map(withRemedy), own];
   }
   if (!group.isLeader) return found;

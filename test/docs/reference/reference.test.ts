@@ -4,6 +4,7 @@ import type ts from 'typescript';
 import { expect, it } from 'vitest';
 import { makeProgram } from '../../../cmd/program.js';
 import { startNode } from '../../harness/scenario/index.js';
+import { alertRules } from './alert-rules.js';
 import { commandLinePage } from './command-line-page.js';
 import { commandsPage, entriesOf } from './commands-page.js';
 import { findingsPage } from './findings-page.js';
@@ -22,11 +23,18 @@ const pages = {
   commands: async () => commandsPage((await startNode()).server.table),
 };
 
-it.each(Object.entries(pages))('the page %s is up to date', async (name, generate) => {
-  const file = new URL(`../../../docs/reference/${name}.md`, import.meta.url);
-  const text = await generate();
+function expectUpToDate(path: string, text: string): void {
+  const file = new URL(`../../../${path}`, import.meta.url);
   if (process.env.WRITE_DOCS === 'yes') writeFileSync(file, text);
   expect(readFileSync(file, 'utf8'), 'run `npm run docs`').toBe(text);
+}
+
+it.each(Object.entries(pages))('the page %s is up to date', async (name, generate) => {
+  expectUpToDate(`docs/reference/${name}.md`, await generate());
+});
+
+it("the rules for Prometheus give the health checks' current remedies", () => {
+  expectUpToDate('examples/prometheus/alerts.yml', alertRules());
 });
 
 /** Each group lists the names of one command, in alphabetical order. */

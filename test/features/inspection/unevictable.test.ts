@@ -1,7 +1,7 @@
 /** What a node reports about the keys that can't be evicted, and about the settings for them. */
 import { describe, expect, it } from 'vitest';
 import { findCommonPrefixes } from '../../../src/features/inspection/unevictable/prefix-groups.js';
-import type { Notice } from '../../../src/group/node-reports.js';
+import type { NoticeReport } from '../../../src/group/node-reports.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 
 const value = 'x'.repeat(1000);
@@ -17,7 +17,7 @@ async function noticeAt(node: ScenarioNode, check: string, login?: string) {
   const { body } = await node.http('POST', '/', { headers, body: '["INFO","notices"]' });
   const lines = String(JSON.parse(body.toString()).result).matchAll(/^notice\d+:(.*)/gm);
   return [...lines]
-    .map(([, text]): Notice => JSON.parse(text!))
+    .map(([, text]): NoticeReport => JSON.parse(text!))
     .find((each) => each.check === check);
 }
 

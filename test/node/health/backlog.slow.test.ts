@@ -277,7 +277,7 @@ describe('readiness', () => {
     expect(now() - fromMs).toBeLessThan(10_000);
     await writes;
     expect((await n2.http('GET', '/readyz')).status).toBe(503);
-    expect(n2.server.diagnosis.findings()).toContainEqual(
+    expect(n2.server.diagnosis.problems()).toContainEqual(
       expect.objectContaining({
         check: 'lagging',
         cause: expect.stringMatching(/applies writes at least \d+ s after they are committed/),

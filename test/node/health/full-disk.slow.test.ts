@@ -60,7 +60,7 @@ describe('three disks that clients fill up', () => {
     for (const node of cluster.nodes) {
       expect(await ask(node, 'SET', 'more', page)).toBe(outOfSpace);
       expect(await ask(node, 'STRLEN', '0:0')).toBe(page.length);
-      expect(node.server.diagnosis.findings()).toMatchObject([{ check: 'full-disk' }]);
+      expect(node.server.diagnosis.problems()).toMatchObject([{ check: 'full-disk' }]);
     }
     expect(await ask(n2, 'DEL', '0:1')).toBe(1);
     expect(await ask(n1, 'SAVE')).toMatch(/^ERR/);
@@ -312,7 +312,7 @@ it('a disk with 500 MB free and little data takes any number of writes', async (
   await leaveFree([node], 500_000_000);
   const value = 'x'.repeat(2 * MiB);
   for (let at = 0; at < 400; at++) expect(await ask(node, 'SET', `k${at % 5}`, value)).toBe('OK');
-  expect(node.server.diagnosis.findings()).toEqual([]);
+  expect(node.server.diagnosis.problems()).toEqual([]);
 });
 
 it('a full shard refuses its own writes and a migration, while the others go on', async () => {
@@ -341,7 +341,7 @@ it('a disk too small for maxmemory gets a notice and a warning, but no finding',
   await pass(30_000);
   expect(warnings()).toHaveLength(1);
   expect(node.server.diagnosis.notices()).toMatchObject([{ check: 'small-disk' }]);
-  expect(node.server.diagnosis.findings()).toEqual([]);
+  expect(node.server.diagnosis.problems()).toEqual([]);
   await node.command('CONFIG', 'SET', 'maxmemory', '99mb');
   expect(node.server.diagnosis.notices()).not.toContainEqual(
     expect.objectContaining({ check: 'small-disk' }),

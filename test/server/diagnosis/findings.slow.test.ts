@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
 import { backups } from '../../../src/features/backups/feature.js';
 import { linkFindings } from '../../../src/features/links/link-metrics.js';
-import { type Check, checkNames, remedies } from '../../../src/group/findings.js';
+import { healthChecks } from '../../../src/group/health-checks.js';
 import type { Finding, LinkStatus } from '../../../src/group/node-reports.js';
 import { runChecks } from '../../../src/server/diagnosis/checks.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
@@ -34,7 +34,7 @@ it.each(byTier({ quick: 1 }, ['hung-disk', 'slow-disk', 'pauses'] as const))(
     await writeFor(other, check === 'hung-disk' ? 2000 : 25_000);
     expect(await checksAt(other)).toEqual([]);
     expect(sick.log.filter(({ fields }) => fields.check === check).map(({ text }) => text)).toEqual(
-      [expect.stringContaining(remedies[check]), expect.stringContaining('resolved: ')],
+      [expect.stringContaining(healthChecks[check].remedy), expect.stringContaining('resolved: ')],
     );
   },
 );
@@ -89,7 +89,7 @@ it('a leader that steps down does not log an unreachable node as resolved', asyn
   await pass(3000);
   const lines = leader.log.filter(({ fields }) => fields.about === followers[0]!.id);
   expect(lines.map(({ text }) => text)).toEqual([
-    expect.stringContaining(remedies.unreachable),
+    expect.stringContaining(healthChecks.unreachable.remedy),
     expect.stringMatching(/^no longer checked after stepping down: /),
   ]);
 });
@@ -106,7 +106,7 @@ it('names recover only if the voters with data can be no majority', async () => 
   await n3.start();
   await pass(3000);
   expect(await checksAt(n1)).toEqual(['lost-majority null', 'no-leader null']);
-  const all = [...(await findingsAt(n1)), ...n2.server.diagnosis.findings()];
+  const all = [...(await findingsAt(n1)), ...n2.server.diagnosis.problems()];
   for (const { remedy } of all) expect(remedy).toContain('tgcache-node recover');
 });
 
@@ -212,14 +212,4 @@ it('describes disks, certificates, backups and links', async () => {
       (is) => `The link eu is ${is}.`,
     ),
   ]);
-});
-
-it('the alerts give the remedies of their checks, and the manual lists all checks', () => {
-  const alerts = [
-    ...read('examples/prometheus/alerts.yml').matchAll(/check=~?"([\w-]+)[\s\S]*?action: (.*)/g),
-  ];
-  expect(alerts.length).toBeGreaterThan(5);
-  for (const [, check, action] of alerts) expect(action).toBe(remedies[check as Check]);
-  const page = read('docs/reference/findings-and-alerts.md');
-  expect(checkNames.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });

@@ -2,11 +2,11 @@
 import { expect, it } from 'vitest';
 import { judgeStatus, summaryOf, withProblems } from '../../../cmd/status-verdict.js';
 import type { NodeStatus } from '../../../src/admin/client/status.js';
-import type { Notice } from '../../../src/group/node-reports.js';
+import type { NoticeReport } from '../../../src/group/node-reports.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
 
-async function noticesAt(node: ScenarioNode): Promise<Notice[]> {
+async function noticesAt(node: ScenarioNode): Promise<NoticeReport[]> {
   await pass(300);
   const { notices, findings } = JSON.parse(
     String((await node.http('GET', '/v1/cluster/nodes')).body),

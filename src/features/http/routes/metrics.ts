@@ -3,8 +3,8 @@
  * does no work that grows with the number of keys. Other features add their own metrics.
  */
 
-import { checkNames } from '../../../group/findings.js';
 import type { KeyspaceInfo, RaftNumbers } from '../../../group/group-report.js';
+import { problemNames } from '../../../group/health-checks.js';
 import { LatencyHistogram } from '../../../group/latency-histogram.js';
 import type { DiskSpace } from '../../../group/node-reports.js';
 import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
@@ -261,8 +261,8 @@ const families: readonly Family[] = [
     ({ stats }) => stats.loopDelay.late.p99 / 1000,
   ),
   gauge('findings', 'Problems that this node currently reports, by check.', ({ diagnosis }) => {
-    const found = diagnosis.findings();
-    return checkNames.map((check) => [
+    const found = diagnosis.problems();
+    return problemNames.map((check) => [
       found.filter((each) => each.check === check).length,
       { check },
     ]);

@@ -6,7 +6,7 @@ import type {
   Finding,
   Follower,
   NodeFacts,
-  Notice,
+  NoticeReport,
   ReplacedMember,
 } from '../../../group/node-reports.js';
 
@@ -72,5 +72,5 @@ export interface ClusterNodes {
   /** The current problems, most urgent first. */
   readonly findings: readonly Finding[];
   /** Settings that need attention. */
-  readonly notices: readonly Notice[];
+  readonly notices: readonly NoticeReport[];
 }

@@ -3,7 +3,8 @@
  * notice can report their largest prefixes. A client only learns about keys that it may list.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import type { Notice } from '../../../group/node-reports.js';
+import { notice } from '../../../group/findings.js';
+import type { Finding } from '../../../group/node-reports.js';
 import { commandOf } from '../../../resp/words.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import type { Client } from '../../../server/clients/client.js';
@@ -87,7 +88,7 @@ export class PrefixNotice {
     }
   }
 
-  notices(viewer?: Client): Notice[] {
+  notices(viewer?: Client): Finding[] {
     if (viewer === undefined || this.currentRules !== this.rules) return [];
     const total = weightOf(this.names);
     const largest = findCommonPrefixes(this.namesFor(viewer))
@@ -106,7 +107,7 @@ export class PrefixNotice {
     const remedy =
       (suggested && this.suggest(textOf(suggested))) ??
       "Delete the keys that you don't need, or raise the limit.";
-    return [{ check: 'unevictable-prefixes', nodes: [], cause, remedy }];
+    return [notice('unevictable-prefixes', null, cause, remedy)];
   }
 
   private namesFor({ session: { user, isProvisional } }: Client): readonly SampledName[] {
