@@ -1,6 +1,6 @@
 /** Generates docs/reference/command-line.md from what `--help` shows. */
 import type { Argument, Command, Option } from 'commander';
-import { withLogin } from '../../../cmd/connection-options.js';
+import { withLogin, withNodes } from '../../../cmd/connection-options.js';
 import { visibleCommands } from '../../../cmd/suggest-commands.js';
 import { code, page, plain, table } from './markdown.js';
 
@@ -19,11 +19,35 @@ All commands use the same exit codes:
 
 Select a command to see its arguments and options:`;
 
-const sharedTitle = 'Connection options';
+/** For these commands, a guide covers the notes in `--help`, so the page links to it instead. */
+const guides: Readonly<Record<string, string>> = {
+  start:
+    '[Install](../install.md#one-node-per-machine) to create a cluster, and ' +
+    '[Members](../operate/members.md#add-a-node) to join one. Options can also come from the ' +
+    '[environment or a file](../operate/configuration.md#change-a-setting)',
+  'shard backup': '[Shard recovery](../scale/shard-recovery.md#back-up-all-shards)',
+  'backup create': '[Backups](../operate/backups.md#back-up)',
+  recover: '[Backups](../operate/backups.md#recover-after-the-loss-of-the-majority)',
+  'import file': '[Migration](../operate/migration.md#from-a-file)',
+  'import follow': '[Migration](../operate/migration.md#from-a-running-server)',
+  'export file': '[Migration](../operate/migration.md#back-to-redis-or-valkey)',
+  'export serve': '[Migration](../operate/migration.md#without-an-outage)',
+  certs: '[TLS](../operate/tls.md#renewal)',
+};
+
+type Row = readonly string[];
+
+/** Options that many commands accept. The page describes them once, and links to them. */
+interface OptionSet {
+  readonly title: string;
+  readonly rows: readonly Row[];
+}
 
 const sentence = (text: string) => `${text[0]!.toUpperCase()}${plain(text.slice(1))}.`;
 const nameOf = (command: Command): string =>
   command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();
+const linkTo = (text: string, heading: string) =>
+  `[${text}](#${heading.toLowerCase().replace(' ', '-')})`;
 
 const argumentName = (argument: Argument) => argument.name() + (argument.variadic ? '...' : '');
 
@@ -35,7 +59,7 @@ function usageOf(command: Command): string {
   return [nameOf(command), ...words].join(' ');
 }
 
-function rowOf(command: Command, option: Option): string[] {
+function rowOf(command: Command, option: Option): Row {
   const text = command.createHelp().optionDescription(option).replace(' (default: [])', '');
   return [code(option.flags.replace(/[<>]/g, '')), plain(text)];
 }
@@ -52,50 +76,99 @@ function notesOf(command: Command): string {
     .join('\n\n');
 }
 
-function describeVerb(command: Command, heading: string, shared: readonly string[][]): string[] {
-  const options = command.options.filter(({ hidden }) => !hidden);
+function optionsOf(command: Command): Row[] {
+  return command.options.filter(({ hidden }) => !hidden).map((option) => rowOf(command, option));
+}
+
+const isIn = (rows: readonly Row[]) => (row: Row) =>
+  rows.some((each) => each.join() === row.join());
+const without = (rows: readonly Row[], others: readonly Row[]) =>
+  rows.filter((row) => !isIn(others)(row));
+
+/** Replaces as many rows as possible with a link to the first set that they include. */
+function splitOptions(rows: readonly Row[], sets: readonly OptionSet[]) {
+  const set = sets.find((each) => each.rows.every(isIn(rows)));
+  if (set === undefined) return { link: undefined, rest: rows };
+  return { link: linkTo(set.title.toLowerCase(), set.title), rest: without(rows, set.rows) };
+}
+
+function describeVerb(
+  command: Command,
+  sets: readonly OptionSet[],
+  groupOptions: readonly Row[] = [],
+): string[] {
+  const { link, rest } = splitOptions(without(optionsOf(command), groupOptions), sets);
   const rows = [
     ...command.registeredArguments.map((each) => [
       code(argumentName(each)),
       plain(each.description),
     ]),
-    ...options.map((option) => rowOf(command, option)),
+    ...rest,
   ];
-  const isIn = (list: readonly string[][]) => (row: readonly string[]) =>
-    list.some((each) => each.join() === row.join());
-  const connects = shared.every(isIn(rows));
-  const own = connects ? rows.filter((row) => !isIn(shared)(row)) : rows;
-  const more = connects ? ' Accepts the [connection options](#connection-options).' : '';
+  const guide = guides[nameOf(command)];
+  const more = link === undefined ? '' : ` Accepts the ${link}.`;
   return [
-    `${heading} ${nameOf(command)}`,
+    `${command.parent?.parent ? '###' : '##'} ${nameOf(command)}`,
     `${code(`tgcache-node ${usageOf(command)}`)}: ${sentence(command.description())}${more}`,
-    table(['argument or option', 'meaning'], own),
-    notesOf(command),
+    rows.length === 0 ? '' : table(['argument or option', 'meaning'], rows),
+    guide === undefined ? notesOf(command) : `See ${guide}.`,
+  ];
+}
+
+/** Describes a group's verbs. The options that all of them accept are only listed for the group. */
+function describeGroup(group: Command, sets: readonly OptionSet[]): string[] {
+  const verbs = visibleCommands(group);
+  const inAll = optionsOf(verbs[0]!).filter((row) =>
+    verbs.every((verb) => isIn(optionsOf(verb))(row)),
+  );
+  const { link, rest } = splitOptions(inAll, sets);
+  // If only part of a set is common to all verbs, that part stays with the verbs.
+  const own = without(rest, sets[0]!.rows);
+  const common = verbs.length === 1 ? [] : without(inAll, without(rest, own));
+  const accepted = [link && `the ${link}`, own.length > 0 && 'the following'].filter(Boolean);
+  const lead = `All ${code(group.name())} commands accept ${accepted.join(' and ')}`;
+  const listing = own.length === 0 ? [`${lead}.`] : [`${lead}:`, table(['option', 'meaning'], own)];
+  return [
+    `## ${group.name()}`,
+    sentence(group.description()),
+    ...(common.length === 0 ? [] : listing),
+    ...verbs.flatMap((verb) => describeVerb(verb, sets, common)),
   ];
 }
 
 export function commandLinePage(program: Command): string {
-  const login = withLogin(program.createCommand());
-  const shared = login.options.map((option) => rowOf(login, option));
+  const login = { title: 'Login options', rows: optionsOf(withLogin(program.createCommand())) };
+  const connection = {
+    title: 'Connection options',
+    rows: optionsOf(withNodes(program.createCommand())),
+  };
   const top = visibleCommands(program);
-  const verbs = top.flatMap((each) => (each.commands.length > 0 ? visibleCommands(each) : [each]));
-  const overview = verbs.map((verb) => [
-    `[${code(usageOf(verb))}](#${nameOf(verb).replace(' ', '-')})`,
-    plain(verb.description()),
+  const optionsOfTop = (name: string) => optionsOf(top.find((each) => each.name() === name)!);
+  const directory = {
+    title: 'Directory options',
+    rows: optionsOfTop('restore').filter(isIn(optionsOfTop('recover'))),
+  };
+  const sets = [connection, login, directory];
+  const overview = top.map((each) => [
+    linkTo(code(usageOf(each)), each.name()),
+    plain(each.description()),
+    visibleCommands(each)
+      .map((verb) => linkTo(code(verb.name()), nameOf(verb)))
+      .join(', '),
   ]);
   return page('Command line', [
     intro,
-    table(['command', 'what it does'], overview),
-    `## ${sharedTitle}`,
-    table(['option', 'meaning'], shared),
+    table(['command', 'what it does', 'verbs'], overview),
+    `## ${connection.title}`,
+    'The connection options are these two, which find the cluster, and the login options below.',
+    table(['option', 'meaning'], without(connection.rows, login.rows)),
+    `### ${login.title}`,
+    table(['option', 'meaning'], login.rows),
+    `## ${directory.title}`,
+    "These options locate a stopped node's data:",
+    table(['option', 'meaning'], directory.rows),
     ...top.flatMap((each) =>
-      each.commands.length === 0
-        ? describeVerb(each, '##', shared)
-        : [
-            `## ${each.name()}`,
-            sentence(each.description()),
-            ...visibleCommands(each).flatMap((verb) => describeVerb(verb, '###', shared)),
-          ],
+      each.commands.length === 0 ? describeVerb(each, sets) : describeGroup(each, sets),
     ),
   ]);
 }
