@@ -12,19 +12,40 @@ export interface Section {
 
 export const sections: readonly Section[] = [
   { title: 'Keys', group: 'generic' },
-  { title: 'Strings', group: 'string' },
+  {
+    title: 'Strings',
+    group: 'string',
+    intro:
+      '`DELEX`, `DELIFEQ`, `DIGEST`, `INCREX` and `MSETEX` behave as in later Redis or Valkey ' +
+      'releases. In `SET` and `DELEX`, a condition on the value requires read permission, ' +
+      "because it reveals the value. Redis doesn't require this, and `COMMAND GETKEYSANDFLAGS` " +
+      'gives the same reply as in Redis.',
+  },
   { title: 'Bitmaps', group: 'bitmap' },
   {
     title: 'Hashes',
     group: 'hash',
     intro:
       'A hash preserves field order up to 512 fields and 8 KiB. In Redis, the total size ' +
-      "doesn't matter as long as each field and value is at most 64 bytes.",
+      "doesn't matter as long as each field and value is at most 64 bytes. The options of " +
+      '`HGETEX`, `HSETEX` and the four commands that make fields expire may also come after the ' +
+      'fields.',
   },
   { title: 'Lists', group: 'list' },
   { title: 'Sets', group: 'set' },
-  { title: 'Sorted sets', group: 'sorted-set', intro: 'A score of -0 becomes 0.' },
-  { title: 'Geospatial', group: 'geo' },
+  {
+    title: 'Sorted sets',
+    group: 'sorted-set',
+    intro:
+      'A score of -0 becomes 0. Unions and intersections support `AGGREGATE COUNT` from Redis 8.8.',
+  },
+  {
+    title: 'Geospatial',
+    group: 'geo',
+    intro:
+      "`GEOSEARCH` and `GEOSEARCHSTORE` support Valkey's `BYPOLYGON`, with up to 10,000 " +
+      'vertices. Distances that `STOREDIST` stores can differ in the last two of 17 digits.',
+  },
   {
     title: 'HyperLogLogs',
     group: 'hyperloglog',
@@ -33,7 +54,10 @@ export const sections: readonly Section[] = [
   {
     title: 'Streams',
     group: 'stream',
-    intro: 'Streams follow Redis 8.8, but use less memory per entry.',
+    intro:
+      'Streams follow Redis 8.8, but use less memory per entry. With `MAXCOUNT` or `MAXSIZE`, a ' +
+      'read returns at most 100,000 entries, and sizes are counted as in RESP2. The first ' +
+      '`XNACK` or `XREADGROUP CLAIM` in a group takes a few seconds per million pending entries.',
   },
   {
     title: 'JSON',
@@ -59,7 +83,9 @@ export const sections: readonly Section[] = [
   {
     title: 'Scripts',
     group: 'scripting',
-    intro: 'Scripts have their own [limits and differences](redis-compatibility.md#scripts).',
+    intro:
+      'Scripts have their own [limits and differences](redis-compatibility.md#scripts). Loading ' +
+      'or deleting a script or library applies to the whole cluster.',
   },
   { title: 'Publish and subscribe', group: 'pubsub' },
   { title: 'Connections', group: 'connection' },
@@ -73,25 +99,16 @@ export const sections: readonly Section[] = [
 
 /** Names of commands, separated by spaces, and what is to know about each of them. */
 export const notes: readonly (readonly [names: string, note: string])[] = [
-  ['sort sort_ro', "Compares strings byte by byte, regardless of the server's locale."],
   [
     'sort',
-    'With `BY` or `GET`, it reads all referenced keys in one step, which blocks other ' +
-      'clients for a few seconds per million keys.',
+    "Compares strings byte by byte, regardless of the server's locale. With `BY` or `GET`, it " +
+      'reads all referenced keys in one step, which blocks other clients for a few seconds per ' +
+      'million keys. The elements to sort and the values returned by `GET` are each limited to ' +
+      '1,024 MB.',
   ],
-  ['sort_ro', 'Reads at most 20,000 keys.'],
-  [
-    'sort sort_ro',
-    'The elements to sort and the values returned by `GET` are each limited to 1,024 MB.',
-  ],
+  ['sort_ro', "Reads at most 20,000 keys, and shares `SORT`'s byte order and size limits."],
   ['restore', 'Decompresses at most 1,024 MB of compressed strings.'],
   ['set', 'Supports `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` from later releases.'],
-  ['delifeq delex msetex increx digest', 'Behaves as in later Redis or Valkey releases.'],
-  [
-    'set delex',
-    'A condition on the value requires read permission, because it reveals the value. Redis ' +
-      "doesn't require this, and `COMMAND GETKEYSANDFLAGS` gives the same reply as in Redis.",
-  ],
   ['bitop', 'Supports `DIFF`, `DIFF1`, `ANDOR` and `ONE` from Redis 8.8.'],
   ['bitcount', 'Accepts a start without an end.'],
   [
@@ -100,33 +117,14 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ],
   ['hlen', 'Does not count expired fields. Redis counts them until they are removed.'],
   ['scard srem', 'Does not count expired members. Redis counts them until they are removed.'],
-  ['bless|set', "Blessed keys don't get Redis's extra 25% of memory."],
+  ['bless|set', "Blessed keys must fit in `maxmemory`, without Redis's extra 25%."],
   [
     'bless|scan',
     'May return many empty pages. The user also needs `SCAN`, or read access to all keys.',
   ],
-  [
-    'hsetex hgetex hexpire hpexpire hexpireat hpexpireat',
-    'Options may also come after the fields.',
-  ],
   ['hsetex', 'Supports `NX` and `XX` from Valkey 9.1.'],
-  ['zunion zinter zunionstore zinterstore', 'Supports `AGGREGATE COUNT` from Redis 8.8.'],
   ['zscan', "Supports Valkey's `NOSCORES`."],
-  ['geosearch geosearchstore', "Supports Valkey's `BYPOLYGON`, with up to 10,000 vertices."],
-  [
-    'geosearchstore georadius georadiusbymember',
-    'Distances that `STOREDIST` stores can differ in the last two of 17 digits.',
-  ],
   ['pfcount', "Doesn't cache its result in the value, so any node can serve it."],
-  [
-    'blpop brpop blmove blmovem blmpop brpoplpush bzpopmin bzpopmax bzmpop bzmove',
-    'Can [block](../develop/queues.md) on any node.',
-  ],
-  ['xread xreadgroup', '[`BLOCK`](../develop/queues.md) works on any node.'],
-  [
-    'xread xreadgroup',
-    'With `MAXCOUNT` or `MAXSIZE`, returns at most 100,000 entries. Sizes are counted as in RESP2.',
-  ],
   ['sunioncard', 'The count is exact even with `APPROX`.'],
   [
     'himport|set',
@@ -144,18 +142,15 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['xadd', "`*` uses the cluster's clock. IDs are never reused, even after a failover."],
   ['xadd xtrim', 'With `~` it removes whole blocks of up to 25 entries.'],
   [
-    'xdelex xackdel',
+    'xackdel',
     "With `ACKED`, an entry that no longer exists doesn't get the reply 2 just because a " +
       "group hasn't reached its ID.",
   ],
+  ['xdelex', '`ACKED` differs as it does in `XACKDEL`.'],
   [
     'xreadgroup',
     'Returns at most 10,000 entries per stream; call it again for more. `CLAIM` orders ' +
       'entries that were delivered in the same millisecond by ID.',
-  ],
-  [
-    'xreadgroup xnack',
-    'The first `CLAIM` or `XNACK` in a group takes a few seconds per million pending entries.',
   ],
   ['xautoclaim', 'Checks at most 10,000 entries; call it again to continue.'],
   [
@@ -176,12 +171,7 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ],
   ['xcfgset', 'The defaults for these limits are not configurable.'],
   ['watch', "Stream consumers' reads and acknowledgments count as changes to the key."],
-  [
-    'script|kill function|kill',
-    'Never finds a script to kill, because long-running scripts are stopped automatically.',
-  ],
   ['script|debug', 'There is no debugger.'],
-  ['script|flush function|delete function|flush', 'Applies to the whole cluster.'],
   [
     'config|set',
     'Changes [shared settings](settings.md) on all nodes, and other settings on this node only.',
@@ -237,17 +227,16 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['tgcache|member tgcache|transfer-leader', 'See [Members](../operate/members.md).'],
   ['tgcache|raise-level', 'See [Upgrading](../operate/upgrading.md).'],
   ['tgcache|token', 'See [HTTP](../develop/http.md).'],
-  ['tgcache|edits', 'Used by [`export serve`](command-line.md#export-serve).'],
   [
     'tgcache|backup',
     "`NEXT` returns the next chunk, an empty chunk if it isn't ready yet, or nil at the " +
       'end. `DONE` reports that the [backup](../operate/backups.md) has been stored.',
   ],
-  ['tgcache|shard-backup', 'Used by [`tgcache-node shard backup`](../scale/shard-recovery.md).'],
-  ['tgcache|link', 'Used by [`tgcache-node link`](command-line.md#link).'],
   ['tgcache|link-wait', 'See [Regions](../scale/regions.md).'],
-  ['tgcache|link-read', 'Used by linked clusters.'],
 ];
+
+/** The commands that only our own programs send. The page lists just their names. */
+export const internal = /^tgcache\|(edits|link$|link-read|relay-|shard)/;
 
 /** What to use in place of commands that do not exist. A name also stands for its subcommands. */
 export const alternatives: readonly (readonly [names: string, instead: string])[] = [

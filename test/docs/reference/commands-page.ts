@@ -3,7 +3,7 @@
 import { lackingCommands, laterCommands } from '../../../src/server/acl/later-commands.js';
 import type { AnySpec, CommandTable } from '../../../src/server/command-table.js';
 import { lackingTypes, whyLacking } from '../../../src/statemachine/specs/lacking-types.js';
-import { alternatives, notes, sections } from './command-notes.js';
+import { alternatives, internal, notes, sections } from './command-notes.js';
 import { code, contents, page, plain, table } from './markdown.js';
 
 const intro = `This page lists every command that tgcache supports. Commands, replies and error
@@ -11,7 +11,8 @@ messages match Redis unless a note says otherwise. See [Redis compatibility](red
 for the versions that tgcache follows, and for differences that affect a whole data type.
 
 Use \`COMMAND DOCS\` to look up a command's arguments. Any write is refused if it would make a
-single value larger than \`maxmemory\`.`;
+single value larger than \`maxmemory\`.
+[Blocking commands](../develop/queues.md) work on any node.`;
 
 const ownTitle = 'tgcache commands';
 
@@ -42,21 +43,34 @@ function notesOf({ name }: Entry): string {
   return own.map(([, note]) => note).join(' ');
 }
 
+/** Aliases have the same summary and notes, so they share a row. */
 function redisTable(entries: readonly Entry[]): string {
-  const rows = entries.map((entry) => [
-    code(shown(entry.name)),
-    plain(entry.spec.summary),
-    notesOf(entry),
-  ]);
+  const rows: [names: string, summary: string, notes: string][] = [];
+  for (const entry of entries) {
+    const [name, summary] = [code(shown(entry.name)), plain(entry.spec.summary)];
+    const alias = rows.find((row) => row[1] === summary && row[2] === notesOf(entry));
+    if (alias === undefined) rows.push([name, summary, notesOf(entry)]);
+    else alias[0] += `, ${name}`;
+  }
   return table(['command', 'what it does', 'differences and notes'], rows);
 }
 
-function ownTable(entries: readonly Entry[]): string {
-  const rows = entries.map((entry) => [
-    code(`${shown(entry.name)} ${entry.spec.syntax}`.trim()),
-    `${plain(entry.spec.summary)} ${notesOf(entry)}`.trim(),
-  ]);
-  return table(['command', 'what it does'], rows);
+function describeOwn(entries: readonly Entry[]): string[] {
+  const rows = entries
+    .filter(({ name }) => !internal.test(name))
+    .map((entry) => [
+      code(`${shown(entry.name)} ${entry.spec.syntax}`.trim()),
+      `${plain(entry.spec.summary)} ${notesOf(entry)}`.trim(),
+    ]);
+  const others = entries
+    .filter(({ name }) => internal.test(name))
+    .map(({ name }) => code(shown(name.split('|')[1]!)));
+  return [
+    table(['command', 'what it does'], rows),
+    "The remaining subcommands are meant for tgcache's own nodes and its " +
+      '[command line](command-line.md): ' +
+      `${others.join(', ')}.`,
+  ];
 }
 
 /** Lists the commands that rules of users may name, but that a node does not have. */
@@ -83,7 +97,14 @@ function refusedTable(commands: CommandTable): string {
     'alternatives for commands that are not refused',
     [...instead.keys()].filter((name) => !families.has(name)),
   );
-  const rows = [...families].map(([family, names]) => [names, instead.get(family) ?? '']);
+  // Families that have the same alternative share a row.
+  const rows: [names: string, alternative: string][] = [];
+  for (const [family, names] of families) {
+    const alternative = instead.get(family);
+    const row = rows.find(([, other]) => other === alternative);
+    if (row === undefined) rows.push([names, alternative ?? '']);
+    else row[0] += `; ${names}`;
+  }
   return table(['commands', 'instead'], rows);
 }
 
@@ -113,7 +134,7 @@ export function commandsPage(commands: CommandTable): string {
       redisTable(inGroup(group)),
     ]),
     `## ${ownTitle}`,
-    ownTable(inGroup('tgcache')),
+    ...describeOwn(inGroup('tgcache')),
     '## Refused',
     'These Redis 8.12 and Valkey 9.1 commands return an error. ACL rules can still refer to them.',
     refusedTable(commands),

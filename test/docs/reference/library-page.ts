@@ -17,7 +17,9 @@ default. For an introduction with examples, see the [library guide](../develop/n
 
 Import the library from \`tgcache-client\`. The full \`tgcache\` package has the same exports, and
 also provides the [test helpers](#testing) as \`tgcache/testing\`. Apart from the two error classes,
-capitalized names are exported only as TypeScript types.`;
+capitalized names are exported only as TypeScript types. Near caches, replicas, locks,
+lock managers, rate limiters and local clusters also have \`[Symbol.asyncDispose]()\`, which
+closes, releases or stops them.`;
 
 /** An export belongs to the first section that matches the path of its source file. */
 const sections: readonly (readonly [title: string, files: RegExp])[] = [
@@ -53,19 +55,43 @@ function formatName(node: Declaration): string {
   return `${nameOf(node)}(${parameters.join(', ')})`;
 }
 
-function optionsTable(members: readonly Declaration[]): string {
-  const rows = members.map((member) => {
-    const { text, byDefault } = readOption(member as ts.PropertySignature);
-    return [code(nameOf(member)), formatType(member), byDefault, text];
-  });
-  return table(['option', 'type', 'default', 'description'], rows);
+/** Maps each option that the page has described so far to the type under which it appears. */
+type Described = Map<string, string>;
+
+const listFormat = new Intl.ListFormat('en-GB');
+
+/** An option that several types inherit is only described under the first of them. */
+function optionsTable(node: Declaration, described: Described): string {
+  const rows: string[][] = [];
+  const repeated = new Map<string, string[]>();
+  for (const member of membersOf(node)) {
+    const id = `${member.getSourceFile().fileName}:${member.pos}`;
+    const name = code(nameOf(member));
+    const first = described.get(id);
+    if (first === undefined) {
+      described.set(id, nameOf(node));
+      const { text, byDefault } = readOption(member as ts.PropertySignature);
+      rows.push([name, formatType(member), byDefault, text]);
+    } else {
+      repeated.set(first, [...(repeated.get(first) ?? []), name]);
+    }
+  }
+  const links = [...repeated].map(
+    ([type, names]) => `${listFormat.format(names)} from [${type}](#${type.toLowerCase()})`,
+  );
+  if (rows.length === 0) return `It accepts ${links.join(', and ')}.`;
+  const own = table(['option', 'type', 'default', 'description'], rows);
+  return links.length === 0 ? own : `${own}\n\nIt also accepts ${links.join(', and ')}.`;
 }
 
-function membersTable(node: Declaration): string {
+function membersTable(node: Declaration, described: Described): string {
   const members = membersOf(node);
   if (members.length === 0) return '';
-  if (nameOf(node).endsWith('Options')) return optionsTable(members);
-  const rows = [...new Set(members.map(nameOf))].map((name) => {
+  if (nameOf(node).endsWith('Options')) return optionsTable(node, described);
+  const names = new Set(members.map(nameOf));
+  // The introduction covers this method.
+  names.delete('[Symbol.asyncDispose]');
+  const rows = [...names].map((name) => {
     // The first overload carries the JSDoc, and the implementation has the plainest type.
     const overloads = members.filter((member) => nameOf(member) === name);
     const type = overloads.map(formatType).filter(Boolean).at(-1) ?? '';
@@ -89,12 +115,12 @@ function formatSignature(node: Declaration): string {
   return code(`${nameOf(node)}(${parameters}): ${node.type!.getText()}`);
 }
 
-function describeExport(node: Declaration): string[] {
+function describeExport(node: Declaration, described: Described): string[] {
   return [
     `### ${formatName(node)}`,
     formatSignature(node),
     readDescription(node),
-    membersTable(node),
+    membersTable(node, described),
   ];
 }
 
@@ -115,12 +141,15 @@ export function libraryPage(): string {
     .flatMap((directory) => readExports(`${src}${directory}/index.ts`))
     .sort((a, b) => rankOf(a) - rankOf(b));
   const titles = sections.map(([title]) => title);
+  const described: Described = new Map();
   return page('Library reference', [
     intro,
     contents(titles),
     ...titles.flatMap((title) => [
       `## ${title}`,
-      ...exported.filter((node) => sectionOf(node) === title).flatMap(describeExport),
+      ...exported
+        .filter((node) => sectionOf(node) === title)
+        .flatMap((node) => describeExport(node, described)),
     ]),
   ]);
 }

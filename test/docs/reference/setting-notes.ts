@@ -9,20 +9,13 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'keep-prefixes': 'See [Eviction](../operate/eviction.md).',
   'evictable-queues': 'See [Queues](../develop/queues.md#let-late-replies-be-evicted).',
   'command-memory-limit': 'See [Limits](limits.md#work-and-memory-of-one-command).',
-  'command-work-limit':
-    'After an upgrade, this setting and `command-memory-limit` are 0 until you set them.',
   'default-ttl': 'See [protected keys](eviction-policies.md#protected-keys).',
-  'read-consistency':
-    'With `lease`, only the leader holds a [lease](../guarantees.md#leases). With ' +
-    '`lease-all`, every node does.',
+  'read-consistency': 'See [Leases](../guarantees.md#leases).',
   'replica-reads': 'With `local`, these reads work even without a leader.',
   'lost-pops':
-    'This applies to all blocking commands. With `return`, the element is [put ' +
-    "back](../develop/queues.md) even if the client's node is lost. With `drop`, it never " +
-    "is. A reset only counts if it arrives before the client's next command.",
-  'follower-writes':
-    '`auto` forwards them unless the connection has sent `READONLY`. See ' +
-    '[Clients](../develop/redis-clients.md).',
+    'This applies to all [blocking commands](redis-compatibility.md#blocking-commands). ' +
+    'See [Queues](../develop/queues.md#when-a-node-or-a-worker-fails).',
+  'follower-writes': 'See [Clients](../develop/redis-clients.md#writes-at-a-follower).',
   'leader-zone':
     'Use `--zone` to give each node a [zone](../scale/regions.md), and set `leader-zone` on ' +
     'all nodes.',
@@ -32,20 +25,18 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'pubsub-counts': 'See [Clients](../develop/redis-clients.md#clients-that-count-subscribers).',
   'cluster-masters': 'See [Clients](../develop/redis-clients.md).',
   durability:
-    'With `os`, writes survive a process crash, but a node may refuse to use its data ' +
-    'directory after a power failure.',
+    'With `os`, writes survive a process crash, but may not survive a ' +
+    '[power failure](../operate/backups.md#after-a-power-failure-with-durability-os).',
   storage: '`files` needs [less CPU time](../operate/tuning.md#storage) with many large values.',
   'max-staleness-ms':
-    "If a node's data may be older than this, it refuses local reads and flushes " +
-    '[client-side caches](../develop/watching-keys.md). ' +
-    'Distant nodes [need more](../guarantees.md#reads).',
+    'Distant nodes [need more](../guarantees.md#reads). See ' +
+    '[Stale reads](redis-compatibility.md#stale-reads).',
   'replace-after': 'See [Spare nodes](../operate/production.md#spare-nodes).',
   requirepass: '`CONFIG SET` changes it on [all nodes](../operate/access.md#set-a-password).',
   'protected-mode': "Only the default user's password counts.",
   maxclients: 'The open file limit (`ulimit -n`) can lower it.',
   'io-processes':
-    'They handle both plain and TLS connections, which lets the node [use more ' +
-    'cores](../operate/tuning.md#many-clients).',
+    'They handle TLS connections too. See [Tuning](../operate/tuning.md#many-clients).',
   'client-output-buffer-limit':
     'A client that reaches the limit is disconnected. With 0, the only limit is 2 GiB of memory.',
   'notify-keyspace-events':
@@ -56,13 +47,10 @@ export const settingNotes: Readonly<Record<string, string>> = {
     'Existing data is never overwritten. See [Restore](../operate/backups.md#restore).',
   'backup-dir': 'See [Backups](../operate/backups.md).',
   'queue-stuck-ms':
-    'This only applies to [queues](../develop/queues.md) that contain jobs. Set it higher ' +
-    'than the duration of your longest job.',
+    'This only applies to [queues](../develop/queues.md#watch-queues) that contain jobs.',
   'tls-port':
     'The port is opened on the `client-listen` host. You can also turn off the plain-text ' +
     'port with `client-listen HOST:0`.',
   'tls-cert-file': 'All TLS files are reloaded when they change, and on `CONFIG SET`.',
-  'tls-peer-names':
-    'Examples are `tgcache://payments/node/{id}` and `{id}.cache.example`. A name without ' +
-    '`{id}` is shared by all nodes.',
+  'tls-peer-names': 'See [TLS](../operate/tls.md#between-nodes).',
 };

@@ -71,6 +71,7 @@ export function settingsPage(): string {
   );
   if (unknown.length > 0) throw new Error(`notes for unknown settings: ${unknown.join(', ')}`);
   const [options, conditions, withoutEffect, unsupported] = otherTitles;
+  const flags = nodeOptions.filter(({ value }) => value === 'yes|no').map(({ name }) => code(name));
   return page('Settings', [
     intro,
     table(['change', 'meaning'], changes),
@@ -83,13 +84,9 @@ export function settingsPage(): string {
       ),
     ]),
     `## ${options}`,
-    'These options are flags for [`tgcache-node start`](command-line.md#start), such as ' +
-      '`--zone`. You can also set them in the environment or the configuration file. Changing ' +
-      'one requires a restart.',
-    table(
-      ['option', 'value', 'meaning'],
-      nodeOptions.map(({ name, value, doc }) => [code(name), code(value), plain(doc)]),
-    ),
+    'You can also set the [options of `tgcache-node start`](command-line.md#start) in the ' +
+      'environment or the configuration file, as in `zone: east`. There, the flags without a ' +
+      `value (${flags.join(', ')}) take \`yes\` or \`no\`. Changing an option requires a restart.`,
     `## ${conditions}`,
     relations.map(({ text }) => `- ${text}.`).join('\n'),
     `## ${withoutEffect}`,
