@@ -601,7 +601,9 @@ const replicationRows: readonly Row[] = [
     name: 'max-staleness-ms',
     default: '5000',
     schema: time('ms', 10, 3_600_000),
-    doc: 'Maximum age of stale reads and client-side caches; keep it above five heartbeats.',
+    doc:
+      'Maximum age of stale reads and client-side caches; keep it above ten heartbeats plus two ' +
+      'round trips between nodes.',
   },
   {
     name: 'verify-interval',

@@ -83,9 +83,7 @@ export const sections: readonly Section[] = [
   {
     title: 'Scripts',
     group: 'scripting',
-    intro:
-      'Scripts have their own [limits and differences](redis-compatibility.md#scripts). Loading ' +
-      'or deleting a script or library applies to the whole cluster.',
+    intro: 'Scripts have their own [limits and differences](redis-compatibility.md#scripts).',
   },
   { title: 'Publish and subscribe', group: 'pubsub' },
   { title: 'Connections', group: 'connection' },
@@ -232,11 +230,13 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     "`NEXT` returns the next chunk, an empty chunk if it isn't ready yet, or nil at the " +
       'end. `DONE` reports that the [backup](../operate/backups.md) has been stored.',
   ],
+  ['tgcache|link', 'Used by [`link`](command-line.md#link).'],
+  ['tgcache|shard', 'Used by [`shard`](command-line.md#shard).'],
   ['tgcache|link-wait', 'See [Regions](../scale/regions.md).'],
 ];
 
 /** The commands that only our own programs send. The page lists just their names. */
-export const internal = /^tgcache\|(edits|link$|link-read|relay-|shard)/;
+export const internal = /^tgcache\|(edits|link-read|relay-|shard-)/;
 
 /** What to use in place of commands that do not exist. A name also stands for its subcommands. */
 export const alternatives: readonly (readonly [names: string, instead: string])[] = [

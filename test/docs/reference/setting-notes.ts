@@ -28,9 +28,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
     'With `os`, writes survive a process crash, but may not survive a ' +
     '[power failure](../operate/backups.md#after-a-power-failure-with-durability-os).',
   storage: '`files` needs [less CPU time](../operate/tuning.md#storage) with many large values.',
-  'max-staleness-ms':
-    'Distant nodes [need more](../guarantees.md#reads). See ' +
-    '[Stale reads](redis-compatibility.md#stale-reads).',
+  'max-staleness-ms': 'See [Stale reads](redis-compatibility.md#stale-reads).',
   'replace-after': 'See [Spare nodes](../operate/production.md#spare-nodes).',
   requirepass: '`CONFIG SET` changes it on [all nodes](../operate/access.md#set-a-password).',
   'protected-mode': "Only the default user's password counts.",
