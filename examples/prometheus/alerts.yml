@@ -290,5 +290,5 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is rejecting connections"
-          action: Raise maxclients and the open file limit, or find the application that is opening so many connections.
+          action: Raise maxclients, the open file limit or memory-limit, or find the application that is opening so many connections.
           manual: docs/reference/findings-and-alerts.md

@@ -116,8 +116,8 @@ export const healthChecks = {
   'rejected-clients': {
     meaning: 'A node has refused connections.',
     remedy:
-      'Raise maxclients and the open file limit, or find the application that is opening so ' +
-      'many connections.',
+      'Raise maxclients, the open file limit or memory-limit, or find the application that is ' +
+      'opening so many connections.',
   },
   'full-disk': {
     meaning: "A node's disk is nearly full.",

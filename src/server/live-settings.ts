@@ -50,6 +50,7 @@ export class LiveSettings {
    */
   clientsBytesMax!: number;
   inputBytesMax!: number;
+  connectionsBytesMax!: number;
   /**
    * A factor of up to 1 that scales down the memory limits of FT.SEARCH and FT.AGGREGATE on a node
    * with little memory.
@@ -103,7 +104,7 @@ export class LiveSettings {
     private readonly shared: Pick<SharedSettings, 'clusterSetting' | 'onSettings'>,
     private readonly memory: Pick<
       MemoryReport,
-      'clientsBytesMax' | 'inputBytesMax' | 'searchesShare'
+      'clientsBytesMax' | 'inputBytesMax' | 'connectionsBytesMax' | 'searchesShare'
     >,
   ) {
     shared.onSettings((changed) => {
@@ -128,6 +129,7 @@ export class LiveSettings {
     this.queryBytesMax = this.number('client-query-buffer-limit');
     this.clientsBytesMax = this.memory.clientsBytesMax;
     this.inputBytesMax = this.memory.inputBytesMax;
+    this.connectionsBytesMax = this.memory.connectionsBytesMax;
     this.searchesShare = this.memory.searchesShare;
     const keysMax = this.number('tracking-table-max-keys');
     this.trackedKeysMax = Math.min(

@@ -26,6 +26,7 @@ import {
   autoMaxmemory,
   capacityBytes,
   clientsBytesMin,
+  connectionsBytesMax,
   countedBytes,
   cowBytesMax,
   inputBytesMax,
@@ -140,9 +141,18 @@ export class NodeMemory implements MemoryReport {
     return planMemory(this.limit, { maxmemory: this.maxmemory, clientsBytes });
   }
 
-  get cowBytesMax(): number {
+  private get dataBytes(): number {
     const { allocatedBytes } = this.options.state.machine.keyspace.stats;
-    return cowBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
+    return allocatedBytes + Number(this.shared(indexBytesSetting));
+  }
+
+  get cowBytesMax(): number {
+    return cowBytesMax(this.shares, this.dataBytes);
+  }
+
+  get connectionsBytesMax(): number {
+    if (!isBinding(this.limit, this.shared)) return Number.POSITIVE_INFINITY;
+    return connectionsBytesMax(this.shares, this.dataBytes);
   }
 
   get usedBytesMax(): number {

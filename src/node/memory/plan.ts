@@ -174,6 +174,16 @@ export function cowBytesMax({ snapshots, data }: MemoryShares, dataBytes: number
 }
 
 /**
+ * Returns what open connections may borrow: half of the headroom, and whatever nothing else is
+ * using. `dataBytes` is how much of the data share is in use.
+ */
+export function connectionsBytesMax(shares: MemoryShares, dataBytes: number): number {
+  const { data, gaps, clients, searches, snapshots, garbage, unused } = shares;
+  const headroom = gaps + clients + searches + snapshots + garbage;
+  return Math.floor(headroom / 2) + unused + Math.max(0, data - dataBytes);
+}
+
+/**
  * Returns the limit on the total size of commands in flight. Each leaves several garbage copies, so
  * they get a quarter of the garbage share after a 32 MiB margin, but always enough for two full
  * batches of writes.

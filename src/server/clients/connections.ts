@@ -1,9 +1,9 @@
 /**
- * Accepts the connections of all listeners within `maxclients`, and creates and closes their
- * clients. It does not use sockets, so clients of all listeners are served alike.
+ * Accepts the connections of all listeners within `maxclients` and the node's memory, and creates
+ * and closes their clients. It doesn't use sockets, so all listeners' clients are treated alike.
  */
 import type { Group } from '../../group/group.js';
-import { limits } from '../../limits.js';
+import { KiB, limits } from '../../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { PeriodicChecks } from '../periodic-checks.js';
 import { Client, type ClientParts } from './client.js';
@@ -44,7 +44,7 @@ export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
     readonly defaultIsOpen: boolean;
     assignInitialUser(client: Client): void;
   };
-  readonly stats: ClientParts['stats'] & { connections: number };
+  readonly stats: ClientParts['stats'] & { connections: number; clientsOverMemory: number };
   readonly checks: Pick<PeriodicChecks, 'speedUp'>;
   readonly states: readonly ClientState[];
 }
@@ -55,6 +55,11 @@ export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
  */
 const idBaseEnd = 2 ** 30;
 
+/** The measured memory of an open connection. With TLS, most of it is OpenSSL's and Node.js's. */
+const plainBytes = 8 * KiB;
+const encryptedBytes = 64 * KiB;
+const bytesOf = ({ isEncrypted }: Client) => (isEncrypted ? encryptedBytes : plainBytes);
+
 export const fullText = 'ERR max number of clients reached';
 
 export class Connections {
@@ -62,6 +67,7 @@ export class Connections {
   listeners: readonly ClientListener[] = [];
   private readonly clientParts: ClientParts;
   private nextId: number;
+  private clientsBytes = 0;
   private isStopping = false;
   /** Whether this node's data was known to be wrong at the last change of its status. */
   private wasWrong = false;
@@ -81,13 +87,19 @@ export class Connections {
     await Promise.all(this.listeners.map((listener) => listener.close()));
   }
 
+  /** How many more clients fit in the node's memory, even if they use TLS. */
+  private get spaceForClients(): number {
+    return Math.floor((this.parts.live.connectionsBytesMax - this.clientsBytes) / encryptedBytes);
+  }
+
   /**
-   * Number of connections of all listeners above `maxclients`. They share the file descriptors of
+   * Number of connections of all listeners above the limits. They share the file descriptors of
    * the process, and an HTTP connection becomes a client only with a request that needs one.
    */
   get surplus(): number {
     const open = this.listeners.reduce((sum, { size }) => sum + size, 0);
-    return open - this.parts.live.maxclients;
+    const { live, clients } = this.parts;
+    return open - Math.min(live.maxclients, clients.size + this.spaceForClients);
   }
 
   /** Called by a listener when it has accepted a connection. */
@@ -102,8 +114,12 @@ export class Connections {
    * password.
    */
   refusal(remoteAddress: string | undefined, isCertified = false): string | null {
-    const { clients, live } = this.parts;
+    const { clients, live, stats } = this.parts;
     if (this.isStopping || clients.size >= live.maxclients) return fullText;
+    if (this.spaceForClients <= 0) {
+      stats.clientsOverMemory++;
+      return fullText;
+    }
     return this.isProtectedFrom(remoteAddress, isCertified) ? protectedModeText : null;
   }
 
@@ -120,6 +136,7 @@ export class Connections {
     stats.connections++;
     const client = new Client(this.nextId++, ends, link, this.clientParts);
     clients.set(client.id, client);
+    this.clientsBytes += bytesOf(client);
     this.parts.activeClients.add(client);
     acl.assignInitialUser(client);
     if (clients.size === 1) checks.speedUp();
@@ -127,7 +144,7 @@ export class Connections {
   }
 
   private closed(client: Client): void {
-    this.parts.clients.delete(client.id);
+    if (this.parts.clients.delete(client.id)) this.clientsBytes -= bytesOf(client);
     for (const state of this.parts.states) state.forget(client);
   }
 
@@ -135,7 +152,19 @@ export class Connections {
   check(): void {
     if (this.parts.live.idleMsMax > 0) this.closeIdle();
     if (this.parts.group.status.isStalled) this.closeStalled();
+    if (this.spaceForClients < 0) this.closeNewest();
     for (const listener of this.listeners) listener.check();
+  }
+
+  /** Gives back the memory that clients have borrowed from the data, which has since grown. */
+  private closeNewest(): void {
+    const { clients, stats } = this.parts;
+    for (const client of [...clients.values()].reverse()) {
+      if (this.spaceForClients >= 0) return;
+      if (client.session.noEvict) continue;
+      stats.clientsOverMemory++;
+      client.close();
+    }
   }
 
   /**

@@ -54,6 +54,7 @@ interface OpenFinding {
 export class Diagnosis {
   private readonly refusedWrites = new Rise();
   private readonly rejectedClients = new Rise();
+  private readonly clientsOverMemory = new Rise();
   private readonly open = new Map<string, OpenFinding>();
   private hasCheckedSettings = false;
   private isDiskSmall = false;
@@ -115,7 +116,16 @@ export class Diagnosis {
         `${nodeId} rejected writes in the last minute because it ran out of memory.`,
       );
     }
-    if (this.rejectedClients.isRecent(stats.rejectedConnections, nowMs)) {
+    const hasRejected = this.rejectedClients.isRecent(stats.rejectedConnections, nowMs);
+    if (this.clientsOverMemory.isRecent(stats.clientsOverMemory, nowMs)) {
+      yield finding(
+        'rejected-clients',
+        nodeId,
+        `${nodeId} rejected or closed connections in the last minute, because its memory-limit ` +
+          'has no space for more.',
+        'Give the node more memory, lower maxmemory, or use fewer connections.',
+      );
+    } else if (hasRejected) {
       yield finding(
         'rejected-clients',
         nodeId,

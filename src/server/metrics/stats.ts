@@ -28,6 +28,8 @@ export class ServerStats {
   readonly startedAtMs: number;
   connections = 0;
   rejectedConnections = 0;
+  /** Clients that were refused or closed because `memory-limit` had no space for them. */
+  clientsOverMemory = 0;
   commands = 0;
   inputBytes = 0;
   outputBytes = 0;

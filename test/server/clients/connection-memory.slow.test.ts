@@ -1,0 +1,58 @@
+/** Open connections only get the memory that a node can spare. */
+import { expect, it } from 'vitest';
+import type { ClientLink } from '../../../src/server/clients/client-link.js';
+import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+
+const tooMany = 'ERR max number of clients reached';
+const small = { 'memory-limit': '512mb', 'memory-reserve': 'small' };
+const idleLink = { close() {}, unsentBytes: 0, inputBytes: 0, inputBufferBytes: 0 } as ClientLink;
+
+/** Scenarios have no TLS, so this admits clients as a listener does, until one is refused. */
+function connectAll({ server: { connections } }: ScenarioNode, encrypted: boolean) {
+  const ends = { remoteAddress: '127.0.0.1', remotePort: 80, encrypted };
+  const clients = [];
+  while (connections.refusal(ends.remoteAddress) === null)
+    clients.push(connections.admit(idleLink, ends));
+  return clients;
+}
+
+const problemsOf = ({ server }: ScenarioNode) => server.diagnosis.problems();
+
+it.each([
+  ['a large node accepts encrypted', { 'memory-limit': '2gb' }, true],
+  ['a small node accepts plain', small, false],
+])('%s connections up to maxclients', async (_, set, encrypted) => {
+  const node = await startNode(set);
+  connectAll(node, encrypted);
+  await pass(2000);
+  expect(node.server.clients.size).toBe(10_000);
+  expect(problemsOf(node)).toEqual([]);
+});
+
+it("refuses connections that don't fit, says why, and accepts them again later", async () => {
+  const node = await startNode(small);
+  const clients = connectAll(node, true);
+  expect(clients.length).toBeGreaterThan(5000);
+  expect(clients.length).toBeLessThan(5400);
+  expect(await (await node.connect()).rest()).toBe(`-${tooMany}\r\n`);
+  expect(problemsOf(node)).toMatchObject([
+    { check: 'rejected-clients', cause: expect.stringContaining('memory-limit') },
+  ]);
+  for (const client of clients.slice(0, 2)) client.close();
+  expect(await (await node.connect()).call('PING')).toBe('PONG');
+});
+
+it('closes the newest connections as the data grows, unless they are exempt', async () => {
+  const node = await startNode({ 'memory-limit': '256mb', maxmemory: 'auto' });
+  const writer = await node.connect();
+  const clients = connectAll(node, true);
+  const exempt = clients.pop()!;
+  exempt.session.noEvict = true;
+  for (let at = 0; at < 20; at++) await writer.call('SETRANGE', `k${at}`, 1e6, 'v');
+  await pass(2000);
+  const openCount = clients.findIndex(({ closed }) => closed);
+  expect(openCount).toBeGreaterThan(750);
+  expect(openCount).toBeLessThan(clients.length - 250);
+  expect(clients.slice(openCount).every(({ closed }) => closed)).toBe(true);
+  expect(exempt.closed).toBe(false);
+});
