@@ -8,7 +8,7 @@
 import type { Args } from '../../resp/args.js';
 import type { Budget } from '../bytes/budget.js';
 import type { ByteRange } from '../bytes/byte-ranges.js';
-import type { MissObserver } from './eviction/eviction.js';
+import type { EvictionPolicy, MissObserver } from './eviction/eviction.js';
 import type { EvictionPreview } from './eviction/eviction-preview.js';
 import type { Overshoot } from './eviction/overshoot.js';
 import type { ProtectedNames } from './eviction/protected-names.js';
@@ -117,7 +117,9 @@ export interface StreamedView extends KeyspaceView {
   haveStayedMissing(keys: readonly MissingKey[]): boolean;
   /** Limit for the number of keys; 0 means no limit. */
   readonly maxkeys: number;
+  /** The policy's name is for reports. To find out what the policy does, ask `eviction`. */
   readonly policy: PolicyName;
+  readonly eviction: Pick<EvictionPolicy, 'scope'>;
   readonly capacity: Capacity;
   readonly savepoints: Pick<Savepoints, 'spareBytes'>;
   readonly budget: Budget;

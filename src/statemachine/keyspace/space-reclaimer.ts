@@ -21,7 +21,6 @@ import { ABSENT } from './records/record-table.js';
 import { isLimited } from './state/capacity.js';
 import type { Entries } from './state/entries.js';
 import { CHARGE_OVERHEAD_BYTES, type KeyspaceState } from './state/keyspace-state.js';
-import { policyNumbers } from './state/policy-numbers.js';
 import { SET_CODE } from './trees/set-items.js';
 
 /** Before each eviction, move at most this many keys in the wheel to look for an expired one. */
@@ -304,7 +303,7 @@ export class SpaceReclaimer {
     const mayBeJob =
       this.names.hasWaitedFor &&
       (!records.hasDue(record) || records.isDueImposed(record)) &&
-      this.ints[Int.policy] !== policyNumbers['reloadable-tlru'];
+      this.policy.scope !== 'reloadable';
     if (mayBeJob) nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
     if (!this.entries.isShared(record)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }

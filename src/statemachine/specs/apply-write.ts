@@ -9,7 +9,6 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
 import { Protection } from '../keyspace/records/record-table.js';
 import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-state.js';
-import { isVolatile } from '../keyspace/state/policy-numbers.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import {
   type ApplyContext,
@@ -33,10 +32,10 @@ export const noAllowanceLeft =
   'or raise the limit';
 /** Returns the error for a write that needs memory when no key may be evicted. */
 export function fullText(keyspace: StreamedView): string {
-  const { protectedKeys, policy, level, capacity, budget } = keyspace;
+  const { protectedKeys, eviction, level, capacity, budget } = keyspace;
   const refusal = level < Level.nodeCapacities ? null : capacity.refusal;
   if (refusal !== null) return budget.noteLimit(withEvictionAdvice(keyspace, refusal));
-  if (protectedKeys === 0 || policy === 'noeviction')
+  if (protectedKeys === 0 || eviction.scope === 'none')
     return withEvictionAdvice(keyspace, `${outOfMemory}.`);
   const kept = level < Level.guardedFills ? 'queues' : 'queues, NOEVICT';
   const blessed = keyspace.stats.blessedKeys > 0 ? ', BLESS' : '';
@@ -46,8 +45,8 @@ export function fullText(keyspace: StreamedView): string {
 
 /** Tells the users of `reloadable-tlru`, who may never have chosen a policy, how to make space. */
 export function withEvictionAdvice(keyspace: StreamedView, error: string): string {
-  const { policy, maxmemory, maxkeys } = keyspace;
-  if (policy !== 'reloadable-tlru' || (maxmemory === 0 && maxkeys === 0)) return error;
+  const { eviction, maxmemory, maxkeys } = keyspace;
+  if (eviction.scope !== 'reloadable' || (maxmemory === 0 && maxkeys === 0)) return error;
   return (
     `${error}${error.endsWith('.') ? '' : '.'} Only reloadable keys are evicted. Add the ` +
     'prefixes of your cached data to evict-prefixes, or set maxmemory-policy allkeys-tlru if ' +
@@ -87,10 +86,11 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   const record = context.peek(args, 1);
   if (record === ABSENT) return false;
   if (keyspace.isBlessed(record)) return true;
-  const { policy, maxmemory } = keyspace;
-  if (policy === 'noeviction' || (isVolatile(policy) && keyspace.dueMs(record) === 0)) return true;
+  const { eviction, maxmemory } = keyspace;
+  if (eviction.scope === 'none') return true;
+  if (eviction.scope === 'volatile' && keyspace.dueMs(record) === 0) return true;
   if (
-    policy === 'reloadable-tlru' &&
+    eviction.scope === 'reloadable' &&
     !keyspace.names.isReloadable(args.bytes, args.start(2), args.end(2), context.database)
   )
     return true;
@@ -134,7 +134,7 @@ function isLargeStringAlone(
 ): boolean {
   if (args.byteLength * largeStringsPerLimit <= keyspace.maxmemory) return false;
   const isAlone = !keyspace.savepoints.isUndoable;
-  return isAlone && spec.group === 'string' && keyspace.policy === 'reloadable-tlru';
+  return isAlone && spec.group === 'string' && keyspace.eviction.scope === 'reloadable';
 }
 
 /**
@@ -147,10 +147,10 @@ function movesToSafeKey(context: ApplyContext, spec: WriteSpec, args: Args): boo
   const key = [args.bytes, args.start(2), args.end(2)] as const;
   const record = keyspace.find(...key, database);
   if (record !== ABSENT && !keyspace.isEvictable(record)) return true;
-  const { names, policy } = keyspace;
+  const { names, eviction } = keyspace;
   if (names.hasPrefix(...key)) return true;
-  if (policy === 'reloadable-tlru') return !names.isReloadable(...key, database);
-  if (isVolatile(policy) && record === ABSENT) return true;
+  if (eviction.scope === 'reloadable') return !names.isReloadable(...key, database);
+  if (eviction.scope === 'volatile' && record === ABSENT) return true;
   // A blocking move protects its destination.
   return (
     (spec.waiting !== undefined || names.hasName(args.text(2))) && !names.isEvictableQueue(...key)
@@ -167,7 +167,7 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
   if (maxmemory === 0) return true;
   const countsAll = isLargeStringAlone(keyspace, spec, args);
   const stayingBytes = countsAll ? keyspace.unevictable.bytes : keyspace.protectedBytes;
-  if (stayingBytes === 0 || keyspace.policy === 'noeviction') return true;
+  if (stayingBytes === 0 || keyspace.eviction.scope === 'none') return true;
   const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
   const missing = needed - (maxmemory - stayingBytes);
   if (missing <= 0) return true;

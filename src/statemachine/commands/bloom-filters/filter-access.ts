@@ -76,10 +76,10 @@ export function growthRefusal(
 ): string | null {
   const bytes = layers.reduce((sum, layer) => sum + layer.bytes, sumOf(filter, 'bytes'));
   if (bytes > agreedLimits.bloomBytesMax) return keyspace.budget.noteLimit(tooLarge);
-  const { maxmemory, protectedBytes, policy } = keyspace;
+  const { maxmemory, protectedBytes, eviction } = keyspace;
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;
   if (filter.tree.charge + more > maxmemory) return keyspace.budget.noteLimit(largerThanMemory);
-  if (policy === 'noeviction' || isFinishingScript) return null;
+  if (eviction.scope === 'none' || isFinishingScript) return null;
   return protectedBytes + more > maxmemory ? fullText(keyspace) : null;
 }

@@ -89,11 +89,20 @@ export interface MissObserver {
   fillRefused(hash: number): void;
 }
 
+/**
+ * The keys that a policy may evict, unless they are protected. Volatile keys are those with a TTL,
+ * and reloadable keys are defined in README.md.
+ */
+export type EvictionScope = 'none' | 'all' | 'volatile' | 'reloadable';
+
 export interface EvictionPolicy {
+  readonly scope: EvictionScope;
   /** Null if misses do not matter to this policy. */
   readonly misses: MissObserver | null;
   /** True if the policy reports each key's number of uses. */
   readonly countsUses: boolean;
+  /** True if that number decides whether a key is evicted. */
+  readonly ranksByUses: boolean;
   /** A new key has its record, value and due time. The policy adds it to a queue. */
   inserted(record: number): void;
   /** The key was used. */

@@ -11,6 +11,8 @@ import { TlruPolicy } from './tlru.js';
 import { evictableCapacity, isNew } from './tlru-rules.js';
 
 export class LruPolicy extends TlruPolicy {
+  override readonly ranksByUses = false;
+
   override get misses(): null {
     return null;
   }

@@ -9,8 +9,10 @@ import type { EvictionPolicy } from './eviction.js';
 import type { TlruPolicy } from './tlru.js';
 
 export class NoEvictionPolicy implements EvictionPolicy {
+  readonly scope = 'none';
   readonly misses = null;
   readonly countsUses = false;
+  readonly ranksByUses = false;
 
   /** `queues` is the TLRU policy that keeps the queues up to date. */
   constructor(private readonly queues: TlruPolicy) {}

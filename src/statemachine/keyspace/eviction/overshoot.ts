@@ -9,7 +9,7 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import { countedBytes, countedKeys, Num } from '../memory/header.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
-import type { PolicyName } from '../state/policy-numbers.js';
+import type { EvictionPolicy } from './eviction.js';
 import { countUnevictable } from './unevictable.js';
 
 export class Overshoot {
@@ -17,7 +17,7 @@ export class Overshoot {
 
   constructor(
     private readonly state: KeyspaceState,
-    private readonly policy: PolicyName,
+    private readonly policy: EvictionPolicy,
   ) {
     this.nums = state.header.nums;
   }

@@ -19,11 +19,11 @@ export function createPolicy(
     case 'reloadable-tlru':
       return new ReloadableTlruPolicy(state, names);
     case 'allkeys-tlru':
-      return new TlruPolicy(state, 'allkeys');
+      return new TlruPolicy(state, 'all');
     case 'volatile-tlru':
       return new TlruPolicy(state, 'volatile');
     case 'allkeys-lru':
-      return new LruPolicy(state, 'allkeys');
+      return new LruPolicy(state, 'all');
     case 'volatile-lru':
       return new LruPolicy(state, 'volatile');
     case 'tlru-due':
@@ -31,6 +31,6 @@ export function createPolicy(
     case 'volatile-ttl':
       return new VolatileTtlPolicy(state);
     case 'noeviction':
-      return new NoEvictionPolicy(new TlruPolicy(state, 'allkeys'));
+      return new NoEvictionPolicy(new TlruPolicy(state, 'all'));
   }
 }

@@ -9,22 +9,32 @@ import { hashOfName } from '../records/key-hash.js';
 import { ABSENT, Field, Protection } from '../records/record-table.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import { isProtectedIn, isTree } from '../trees/collection.js';
-import type { EvictionPolicy, MissObserver, Previewed, Shortage } from './eviction.js';
+import type {
+  EvictionPolicy,
+  EvictionScope,
+  MissObserver,
+  Previewed,
+  Shortage,
+} from './eviction.js';
 import type { ProtectedNames } from './protected-names.js';
 
 export class ProtectingPolicy implements EvictionPolicy {
+  readonly scope: EvictionScope;
+  readonly countsUses: boolean;
+  readonly ranksByUses: boolean;
+
   constructor(
     private readonly policy: EvictionPolicy,
     private readonly state: KeyspaceState,
     private readonly names: ProtectedNames,
-  ) {}
+  ) {
+    this.scope = policy.scope;
+    this.countsUses = policy.countsUses;
+    this.ranksByUses = policy.ranksByUses;
+  }
 
   get misses(): MissObserver | null {
     return this.policy.misses;
-  }
-
-  get countsUses(): boolean {
-    return this.policy.countsUses;
   }
 
   inserted(record: number): void {

@@ -23,7 +23,7 @@ export class ReloadableTlruPolicy extends TlruPolicy {
     state: KeyspaceState,
     private readonly names: ProtectedNames,
   ) {
-    super(state, 'allkeys');
+    super(state, 'reloadable');
   }
 
   override markChanged(record: number): void {
@@ -46,7 +46,7 @@ export class ReloadableTlruPolicy extends TlruPolicy {
    * that were enough to admit writes, those other keys could grow without limit.
    */
   override admitsWrites(): boolean {
-    return !staysFull(this.state, 'reloadable-tlru');
+    return !staysFull(this.state);
   }
 
   protected override isPersistent(record: number): boolean {

@@ -9,11 +9,13 @@ import { Level } from '../../../levels.js';
 import { Int } from '../memory/header.js';
 import { ABSENT, Queue } from '../records/record-table.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
-import type { EvictionPolicy, Previewed } from './eviction.js';
+import type { EvictionPolicy, EvictionScope, Previewed } from './eviction.js';
 
 export class DuePolicy implements EvictionPolicy {
+  readonly scope: EvictionScope = 'all';
   readonly misses = null;
   readonly countsUses = false;
+  readonly ranksByUses = false;
 
   constructor(protected readonly state: KeyspaceState) {}
 

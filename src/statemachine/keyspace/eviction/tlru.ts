@@ -12,6 +12,7 @@ import { isLimited } from '../state/capacity.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
 import {
   type EvictionPolicy,
+  type EvictionScope,
   type MissObserver,
   POSTPONED_IN_PLACE,
   type Previewed,
@@ -37,14 +38,15 @@ import {
 
 export class TlruPolicy implements EvictionPolicy, MissObserver {
   readonly countsUses = true;
+  readonly ranksByUses: boolean = true;
   /** True if the policy may only evict keys with a TTL. */
   protected readonly volatileOnly: boolean;
 
   constructor(
     protected readonly state: KeyspaceState,
-    keys: 'allkeys' | 'volatile',
+    readonly scope: Exclude<EvictionScope, 'none'>,
   ) {
-    this.volatileOnly = keys === 'volatile';
+    this.volatileOnly = scope === 'volatile';
   }
 
   inserted(record: number): void {

@@ -1,7 +1,7 @@
 /** Measures the keys that the current policy may not evict, without visiting them. */
-import { countedBytes, countedKeys, Int, Num } from '../memory/header.js';
+import { countedBytes, countedKeys, type Header, Int, Num } from '../memory/header.js';
 import type { KeyspaceState } from '../state/keyspace-state.js';
-import type { PolicyName } from '../state/policy-numbers.js';
+import type { EvictionPolicy } from './eviction.js';
 
 export interface Unevictable {
   readonly keys: number;
@@ -12,13 +12,17 @@ export interface Unevictable {
 /** Evicting keys frees at most this many times their charges in a node's memory. */
 const MEMORY_PER_CHARGE_MAX = 2;
 
+/** Counts the keys that the policy may not evict, with the accuracy of countSetAside(). */
+export function countUnevictable({ header }: KeyspaceState, policy: EvictionPolicy): Unevictable {
+  if (policy.scope !== 'none') return countSetAside(header);
+  return { keys: countedKeys(header), bytes: countedBytes(header) };
+}
+
 /**
  * Counts the protected keys and those that the policy skips. The result may be too low while a
  * sweep is running or flushed keys are being freed, but it is never too high.
  */
-export function countUnevictable({ header }: KeyspaceState, policy: PolicyName): Unevictable {
-  if (policy === 'noeviction') return { keys: countedKeys(header), bytes: countedBytes(header) };
-  const { nums, ints } = header;
+function countSetAside({ nums, ints }: Header): Unevictable {
   const count = (kept: number, flushedKept: number, skipped: number, flushed: number): number => {
     const protectedOnly = nums[kept]! - nums[flushedKept]!;
     if (ints[Int.sweepAt]! >= 0) return protectedOnly;
@@ -36,10 +40,9 @@ export function countUnevictable({ header }: KeyspaceState, policy: PolicyName):
   };
 }
 
-/** Returns true if the keyspace would still be full after evicting every key that it may evict. */
-export function staysFull(state: KeyspaceState, policy: PolicyName): boolean {
-  const { header, capacity } = state;
-  const { keys, bytes } = countUnevictable(state, policy);
+/** Returns true if the protected keys and those that the policy skips fill the keyspace alone. */
+export function staysFull({ header, capacity }: KeyspaceState): boolean {
+  const { keys, bytes } = countSetAside(header);
   if (keys === 0) return false;
   const [maxmemory, maxkeys] = [header.nums[Num.maxmemory]!, header.nums[Num.maxkeys]!];
   if ((maxmemory > 0 && bytes >= maxmemory) || (maxkeys > 0 && keys >= maxkeys)) return true;

@@ -9,6 +9,8 @@ import type { Previewed } from './eviction.js';
 import { DuePolicy } from './tlru-due.js';
 
 export class VolatileTtlPolicy extends DuePolicy {
+  override readonly scope = 'volatile';
+
   override inserted(record: number): void {
     if (this.state.records.hasDue(record)) super.inserted(record);
     else this.state.setAside(record);

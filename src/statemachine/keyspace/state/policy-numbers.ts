@@ -26,13 +26,3 @@ for (const name of Object.keys(policyNumbers) as PolicyName[]) {
 export function policyName(number: number): PolicyName | null {
   return policyNames[number] ?? null;
 }
-
-/** Returns true if the policy evicts only keys with a TTL. */
-export function isVolatile(policy: PolicyName): boolean {
-  return policy === 'volatile-tlru' || policy === 'volatile-lru' || policy === 'volatile-ttl';
-}
-
-/** Returns true if the number of a key's uses decides whether the policy evicts it. */
-export function isTlru(policy: PolicyName): boolean {
-  return policy === 'reloadable-tlru' || policy === 'allkeys-tlru' || policy === 'volatile-tlru';
-}

@@ -31,7 +31,6 @@ import { copyBytes } from '../../bytes/byte-ranges.js';
 import { typeOfCode } from '../../commands/value-types.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { Protection } from '../../keyspace/keyspace-view.js';
-import { isVolatile } from '../../keyspace/state/policy-numbers.js';
 import { HANDLE_BYTES, isTree, rootIn } from '../../keyspace/trees/collection.js';
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
 import { writeLength } from '../../keyspace/trees/lengths.js';
@@ -153,7 +152,8 @@ export class MovedKeys {
     const { keyspace } = this;
     if (!this.mayEvict) return 0;
     // A `volatile-` policy only evicts keys with a TTL, so tell the target that this key has one.
-    if (keyspace.isEvictable(record)) return isVolatile(keyspace.policy) ? KeyMark.due : 0;
+    if (keyspace.isEvictable(record))
+      return keyspace.eviction.scope === 'volatile' ? KeyMark.due : 0;
     // The target applies `keep-prefixes` and the policy itself, so only other reasons need a mark.
     const reason = keyspace.protection(record);
     return reason === Protection.waitedFor || reason === Protection.byValue ? KeyMark.kept : 0;

@@ -44,9 +44,9 @@ export class Shards {
   constructor(readonly keyspace: Keyspace) {}
 
   get facts(): RuleFacts {
-    const { unixMs, wallAheadMs, level, policy, names } = this.keyspace;
+    const { unixMs, wallAheadMs, level, policy, eviction, names } = this.keyspace;
     const { evicted } = this.keyspace.stats;
-    const reloadable = policy === 'reloadable-tlru' ? `\n${names.reloadableText}` : '';
+    const reloadable = eviction.scope === 'reloadable' ? `\n${names.reloadableText}` : '';
     return {
       unixMs: Math.floor(unixMs),
       evicted,
