@@ -113,7 +113,7 @@ export class OwnReplay implements Cache {
 
   get(key: number): boolean {
     const { machine, args, nowMs } = this;
-    const dueMs = machine.keyspace.nextDueMs();
+    const dueMs = machine.keyspace.expiry.nextDueMs();
     if (dueMs !== 0 && dueMs <= nowMs) this.entry(encodePulse(nowMs, 0));
     this.begin(key);
     return machine.readContext(nowMs, () => 0).find(args, 1) >= 0;
@@ -169,7 +169,7 @@ export class OwnReplay implements Cache {
   }
 
   get probationShare(): number {
-    return this.machine.keyspace.evictionPreview.probationShare;
+    return this.machine.keyspace.limits.evictionPreview.probationShare;
   }
 
   private write(name: string): void {

@@ -263,7 +263,7 @@ export class StateMachine {
       this.remaining = 0;
       this.applyOther(reader.kind, reader.rest());
     } else this.remaining = reader.count;
-    this.keyspace.settled();
+    this.keyspace.listener?.settled();
     return this.remaining;
   }
 
@@ -303,7 +303,7 @@ export class StateMachine {
     if (spec.kind === 'read') readIfServed(this.applyContext, spec, this.args, reply);
     else if (this.args.attempt === null) this.carryOut(spec, reply, watcher);
     else this.executeOnce(this.args.attempt, spec, reply, watcher);
-    this.keyspace.settled();
+    this.keyspace.listener?.settled();
   }
 
   /** Executes a write of TGCACHE ONCE, or repeats its stored answer. */
@@ -429,7 +429,7 @@ export class StateMachine {
     assert(index > this.appliedIndex, `a log from ${index} on after ${this.appliedIndex}`);
     this.appliedIndex = index;
     this.parts.beginLog();
-    this.keyspace.skipVersions();
+    this.keyspace.versions.skip();
   }
 
   /** Only call this while building a new cluster's first state. */
@@ -463,8 +463,8 @@ export class StateMachine {
         return;
       case PayloadKind.touches: {
         const { records, validAt, missed = [] } = decodeTouches(body, 0, body.length);
-        for (const hash of missed) this.keyspace.misses?.missed(hash);
-        return this.keyspace.applyTouches(records, validAt);
+        for (const hash of missed) this.keyspace.uses.misses?.missed(hash);
+        return this.keyspace.uses.applyTouches(records, validAt);
       }
       case PayloadKind.settings:
         for (const [name, value] of decodeSettings(body)) this.settings.set(name, value);
@@ -473,7 +473,7 @@ export class StateMachine {
       case PayloadKind.level:
         return this.raiseLevel(decodeSettings(body));
       case PayloadKind.wallClock:
-        return this.keyspace.correctWall(decodeWallClock(body));
+        return this.keyspace.expiry.correctWall(decodeWallClock(body));
       default:
         throw new TgError('UNKNOWN_FORMAT', `an entry of kind ${kind}`);
     }
@@ -532,9 +532,9 @@ export class StateMachine {
           : this.indexes.limitOfKeys(number(memoryCapacitySetting)),
       memoryHeadroom: number(memoryHeadroomSetting),
     });
-    this.keyspace.protectPrefixes(this.protectedPrefixes);
-    this.keyspace.setEvictableQueues(this.evictableQueues);
-    this.keyspace.setEvictPrefixes(this.evictPrefixes);
+    this.keyspace.protections.protectPrefixes(this.protectedPrefixes);
+    this.keyspace.protections.setEvictableQueues(this.evictableQueues);
+    this.keyspace.protections.setEvictPrefixes(this.evictPrefixes);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;

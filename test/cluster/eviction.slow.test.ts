@@ -53,7 +53,7 @@ it.each([
   }
   await fill(cluster, 'later', 30);
   await cluster.equalDigest();
-  expect(cluster.node('n3').machine.keyspace.evictionPreview.probationShare).toBe(share);
+  expect(cluster.node('n3').machine.keyspace.limits.evictionPreview.probationShare).toBe(share);
 });
 
 it('a new cluster has the LRU of its flags, and CONFIG SET changes it', async () => {

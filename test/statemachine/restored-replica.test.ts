@@ -114,7 +114,9 @@ class Replicas {
     const slots = new Set(Array.from({ length: 40 }, () => random(2500)));
     const validAt = (this.whole.keyspace.changes - random(50)) >>> 0;
     const keys = Array.from({ length: 100 }, () => randomWords(random)[1] ?? '');
-    const missed = Int32Array.from(keys, (key) => this.whole.keyspace.hashOf(argsOf(key), 0, 0));
+    const missed = Int32Array.from(keys, (key) =>
+      this.whole.keyspace.uses.hashOf(argsOf(key), 0, 0),
+    );
     const batch = { validAt, records: Int32Array.from(slots).sort(), missed };
     this.apply(encodeTouchEntry(this.stampMs, random(2 ** 30), encodeTouches(batch)));
   }

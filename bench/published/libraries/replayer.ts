@@ -85,7 +85,10 @@ function measurePass(): PassCost {
 
 /** Deletes all keys but keeps the compiled scripts, and moves the entries forward in time. */
 function rewind(): void {
-  machine.keyspace.flush();
+  const { keyspace } = machine;
+  // In older builds, the keyspace itself has the method.
+  if (keyspace.databases === undefined) (keyspace as unknown as { flush(): void }).flush();
+  else keyspace.databases.flushAll();
   for (const data of entries) {
     if (data === null) continue;
     const view = new DataView(data.buffer, data.byteOffset);

@@ -159,7 +159,7 @@ class EditBatch {
       database,
       key,
       wallMs,
-      keyspace.isBlessed(record) ? ' blessed' : '',
+      keyspace.protections.isBlessed(record) ? ' blessed' : '',
     );
     this.bytes += keyspace.valueSize(record);
     if (isString) replyRange(keyspace, record, 0, keyspace.valueLength(record), encoded);

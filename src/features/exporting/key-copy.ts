@@ -101,7 +101,10 @@ export class KeyCopy implements KeyListener {
     const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
     const due = keyspace.dueMs(record);
     const dueMs = due === 0 ? 0 : due + keyspace.wallAheadMs;
-    const [database, isBlessed] = [keyspace.databaseOf(record), keyspace.isBlessed(record)];
+    const [database, isBlessed] = [
+      keyspace.databaseOf(record),
+      keyspace.protections.isBlessed(record),
+    ];
     this.spool.expect({ record, round, key, dueMs, database, isBlessed });
     typeOfValue(keyspace, record).dump(keyspace, record, this.dumps);
     return key.length + keyspace.valueSize(record);

@@ -118,7 +118,7 @@ export class MetricHistory {
       misses,
       expired,
       evicted,
-      returned: group.keyspace().evictionPreview.returned,
+      returned: group.keyspace().limits.evictionPreview.returned,
       reads: calls('read'),
       writes: calls('write'),
       entries: report.raftNumbers().commitIndex,

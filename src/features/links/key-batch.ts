@@ -126,10 +126,13 @@ export class KeyBatch {
 
 /** Returns the `Mark` words that follow a key's form, each preceded by a space. */
 function marksOf(keyspace: StreamedView, record: number): string {
-  const kept = keyspace.protection(record) === Protection.waitedFor ? ` ${Mark.kept}` : '';
+  const kept =
+    keyspace.protections.reasonOf(record) === Protection.waitedFor ? ` ${Mark.kept}` : '';
   const imposed = isImposed(keyspace.deadline(record)) ? ` ${Mark.imposed}` : '';
   const reloadable = keyspace.isMarkedReloadable(record) ? ` ${Mark.reloadable}` : '';
-  return kept + imposed + reloadable + (keyspace.isBlessed(record) ? ` ${Mark.blessed}` : '');
+  return (
+    kept + imposed + reloadable + (keyspace.protections.isBlessed(record) ? ` ${Mark.blessed}` : '')
+  );
 }
 
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

@@ -549,7 +549,7 @@ export class LinkClient {
       return !this.isStopped;
     };
     await visitPrefixes(this.parts, prefixes.map(decodePrefix), (keyspace, record) => {
-      if (!keyspace.isUnchanged(record, since)) return true;
+      if (!keyspace.versions.isUnchanged(record, since)) return true;
       const start = keyspace.keyStart(record);
       const key = keyspace.keyBuffer(record).slice(start, start + keyspace.keyLength(record));
       const form = formText(Form.gone, keyspace.databaseOf(record), 0);

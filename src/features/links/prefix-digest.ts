@@ -70,7 +70,7 @@ async function addString(
     hash.update(keyspace.valueBuffer(record).subarray(start, start + length));
     return;
   }
-  const held = keyspace.holdValue(record);
+  const held = keyspace.streamedReads.holdValue(record);
   try {
     for (let at = 0; at < length; at += piece) {
       hash.update(held.view(at, Math.min(length, at + piece)));
@@ -113,7 +113,7 @@ async function digestOfMembers(
 ): Promise<number> {
   const items = membersIn === undefined ? count : tree.size - membersFrom;
   tree.seekAt(membersFrom);
-  const held = keyspace.holdTree(tree, items);
+  const held = keyspace.streamedReads.holdTree(tree, items);
   const sum = new Sum();
   try {
     for (let nth = 0; held.exists(); nth++, held.next()) {

@@ -62,7 +62,8 @@ export class UnreadLists {
 
   /** Counts a list if it is protected from eviction because clients have blocked on it before. */
   private count(keyspace: StreamedView, record: number): void {
-    if (keyspace.protection(record) !== Protection.waitedFor || !keyspace.isLive(record)) return;
+    if (keyspace.protections.reasonOf(record) !== Protection.waitedFor || !keyspace.isLive(record))
+      return;
     if (typeOfValue(keyspace, record).name !== 'list') return;
     const start = keyspace.keyStart(record);
     const name = Buffer.from(

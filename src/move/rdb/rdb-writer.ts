@@ -141,7 +141,7 @@ function* keyParts(
         onLeftOut(database, key, leftOutLine(database, key, dumped));
         continue;
       }
-      const isBlessed = keyspace.isBlessed(record);
+      const isBlessed = keyspace.protections.isBlessed(record);
       const parts = [...lost, ...lostBlessing(target, isBlessed)];
       if (parts.length > 0) onReduced(database, key, parts);
       const dueMs = keyspace.dueMs(record);

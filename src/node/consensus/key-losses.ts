@@ -29,7 +29,7 @@ export class KeyLosses {
   constructor(private readonly options: KeyLossesOptions) {
     const { state } = options;
     state.onReplaced(() => {
-      state.machine.keyspace.beforeFlush = this.beforeFlush;
+      state.machine.keyspace.databases.beforeFlush = this.beforeFlush;
     });
   }
 

@@ -102,7 +102,7 @@ export class WallCorrection {
    */
   private wantedMs(aheadMs: number): number | null {
     const { keyspace } = this.options.state.machine;
-    if (keyspace.isCorrecting) return null;
+    if (keyspace.expiry.isCorrecting) return null;
     if (Math.abs(aheadMs - keyspace.wallAheadMs) <= clockToleranceMs) return null;
     return Math.abs(aheadMs) <= clockToleranceMs ? 0 : aheadMs;
   }

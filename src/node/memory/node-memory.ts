@@ -250,6 +250,6 @@ export class NodeMemory implements MemoryReport {
     const { keyspace } = this.options.state.machine;
     if (keyspace.isReleased) return false;
     const bytes = keyspace.capacity.memoryBytes + Number(this.shared(indexBytesSetting));
-    return bytes > this.capacityBytes && !(this.isProtected && keyspace.canEvict());
+    return bytes > this.capacityBytes && !(this.isProtected && keyspace.limits.canEvict());
   }
 }

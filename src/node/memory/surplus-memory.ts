@@ -19,7 +19,8 @@ const returnedBytesPerMs = 128 * 1024;
 /** The most steps to take in a row while the keyspace is larger than `allowedBytes`. */
 const hurriedStepsMax = 32;
 
-interface Memory extends Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory'> {
+interface Memory {
+  readonly memory: Pick<Keyspace['memory'], 'hasSurplus' | 'returnSurplus'>;
   readonly stats: Pick<Keyspace['stats'], 'allocatedBytes'>;
 }
 
@@ -59,7 +60,8 @@ export class SurplusMemory {
     const bytesMax = this.allocatedBytesMax();
     const bytes = keyspace.stats.allocatedBytes;
     this.allowedBytes = Math.max(bytesMax, Math.min(this.allowedBytes, bytes));
-    if (this.isStopped || this.isHurried || bytes <= bytesMax || !keyspace.hasSurplusMemory) return;
+    if (this.isStopped || this.isHurried || bytes <= bytesMax || !keyspace.memory.hasSurplus)
+      return;
     this.isHurried = bytes > this.allowedBytes;
     if (!this.isWaiting && !this.isHurried) return;
     this.isWaiting = false;
@@ -75,7 +77,7 @@ export class SurplusMemory {
     this.isWaiting = true;
     return this.clock.after(nodeLimits.sparePagesMs, () => {
       if (hadSurplus) this.step();
-      else this.cancel = this.wait(this.keyspace().hasSurplusMemory);
+      else this.cancel = this.wait(this.keyspace().memory.hasSurplus);
     });
   }
 
@@ -84,10 +86,10 @@ export class SurplusMemory {
     this.isHurried = false;
     const keyspace = this.keyspace();
     const before = keyspace.stats.allocatedBytes;
-    let hasMore = keyspace.returnMemory(this.free);
+    let hasMore = keyspace.memory.returnSurplus(this.free);
     for (let steps = 1; hasMore && steps < hurriedStepsMax; steps++) {
       if (keyspace.stats.allocatedBytes <= this.allowedBytes) break;
-      hasMore = keyspace.returnMemory(this.free);
+      hasMore = keyspace.memory.returnSurplus(this.free);
     }
     const waitMs = Math.max(pauseMs, (before - keyspace.stats.allocatedBytes) / returnedBytesPerMs);
     this.cancel = hasMore ? this.clock.after(waitMs, () => this.step()) : this.wait(false);

@@ -63,7 +63,7 @@ export class Admission {
     // A TGCACHE ONCE write may be a retry of one that succeeded. It then needs no memory, and
     // refusing it would wrongly report that nothing happened. Only applying it can tell.
     if (args.attempt !== null) return null;
-    const isFull = !keyspace.canMakeRoom();
+    const isFull = !keyspace.limits.canMakeRoom();
     if (!isFull && keyspace.maxmemory === 0) return null;
     if (!needsFreeSpace(spec, args, keyspace.level)) return null;
     if (isFull) return 'out-of-memory';

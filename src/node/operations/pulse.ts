@@ -44,7 +44,7 @@ export class Pulse {
   private get dueMs(): number {
     const { state, space } = this.options;
     const { keyspace } = state.machine;
-    const dueMs = keyspace.nextDeadlineMs();
+    const dueMs = keyspace.expiry.nextDeadlineMs();
     if (dueMs === 0 || !space.isMajorityFull) return dueMs;
     return Math.max(dueMs, keyspace.nowMs + nodeLimits.fullDiskPulseMs);
   }

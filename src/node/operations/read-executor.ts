@@ -84,7 +84,7 @@ export class ReadExecutor {
         origin.tracker?.read(spec, args);
       }
     }
-    machine.keyspace.settled();
+    machine.keyspace.listener?.settled();
     meter?.end(origin, spec, args, begun);
     if (isSilent) meter?.undoBegin();
   }

@@ -43,7 +43,7 @@ export class ReadTime {
     if (nowMs < this.presentUntilMs) return true;
     if (state.loading || !consensus.hasTime) return false;
     const { keyspace } = state.machine;
-    const dueMs = keyspace.nextDeadlineMs();
+    const dueMs = keyspace.expiry.nextDeadlineMs();
     const knowsAll = consensus.driver!.hasAppliedCurrentTerm;
     if (!knowsAll || dueMs !== 0) {
       // This is the earliest time at which a key may have expired without the state showing it.

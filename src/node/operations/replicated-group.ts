@@ -204,7 +204,7 @@ export class ReplicatedGroup implements Group {
 
   get isFull(): boolean {
     const { keyspace } = this.options.state.machine;
-    return !keyspace.isReleased && !keyspace.canMakeRoom();
+    return !keyspace.isReleased && !keyspace.limits.canMakeRoom();
   }
 
   untilKeys(): Promise<void> {

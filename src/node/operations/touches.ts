@@ -102,8 +102,8 @@ export class Touches {
   /** Records that a read of this node missed the key in argument `index`. */
   readonly noteMiss = (args: Args, index: number, database: number): void => {
     const { keyspace } = this.options.state.machine;
-    if (keyspace.misses === null || !this.missChecks.take()) return;
-    this.misses.note(keyspace, keyspace.hashOf(args, index, database));
+    if (keyspace.uses.misses === null || !this.missChecks.take()) return;
+    this.misses.note(keyspace.uses, keyspace.uses.hashOf(args, index, database));
   };
 
   tick(): void {
@@ -120,7 +120,7 @@ export class Touches {
     const { state, consensus } = this.options;
     const { keyspace } = state.machine;
     const records = this.collector.drain(keyspace);
-    const missed = this.misses.drain(keyspace);
+    const missed = this.misses.drain(keyspace.uses);
     if (records.length + missed.length === 0) return;
     const touches = encodeTouches({ validAt: keyspace.changes, records, missed });
     if (consensus.isLeader) return this.log(touches);

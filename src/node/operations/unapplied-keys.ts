@@ -51,7 +51,12 @@ export class UnappliedKeys {
     if (isSame && this.applied === appliedIndex && this.scanned === last) return true;
     this.applied = -1;
     // Each entry also does some background work, which can change keys that it doesn't mention.
-    if (keyspace.isCorrecting || keyspace.isSweeping || keyspace.hasLateTimers) return false;
+    if (
+      keyspace.expiry.isCorrecting ||
+      keyspace.protections.isSweeping ||
+      keyspace.expiry.hasLateTimers
+    )
+      return false;
     if (last - appliedIndex > nodeLimits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {
       // Start over, because a new leader or a snapshot may have replaced the entries.
@@ -72,7 +77,7 @@ export class UnappliedKeys {
       this.args.release();
     }
     this.applied = appliedIndex;
-    this.nextDueMs = keyspace.nextDeadlineMs() || Number.POSITIVE_INFINITY;
+    this.nextDueMs = keyspace.expiry.nextDeadlineMs() || Number.POSITIVE_INFINITY;
     return true;
   }
 

@@ -50,7 +50,7 @@ export class MissingWatches implements KeyListener {
   vouchFor({ missingWatches, transaction }: Session): void {
     if (missingWatches.length === 0 || transaction.hasMissedEntries) return;
     const keyspace = this.group.keyspace();
-    if (!keyspace.isReleased) transaction.advanceMarks(keyspace.historyMark());
+    if (!keyspace.isReleased) transaction.advanceMarks(keyspace.versions.historyMark());
   }
 
   forget({ session }: { readonly session: Session }): void {

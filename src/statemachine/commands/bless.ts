@@ -43,7 +43,7 @@ function changeSpec(opcode: number, name: 'set' | 'clear', summary: string): Wri
     (context, args, reply) => {
       const record = context.peek(args, 2);
       if (record === ABSENT) return reply.error(noSuchKey);
-      const isChanged = context.keyspace.setBlessed(record, isBlessed);
+      const isChanged = context.keyspace.protections.setBlessed(record, isBlessed);
       if (isChanged) context.notify('g', isBlessed ? 'bless' : 'unbless', args, 2);
       reply.integer(Number(isChanged));
     },
@@ -54,7 +54,7 @@ function changeSpec(opcode: number, name: 'set' | 'clear', summary: string): Wri
 function get(context: ReadContext, args: Args, reply: ReplySink): void {
   const record = inspectKey(context, args, 2);
   if (record === ABSENT) return reply.error(noSuchKey);
-  const isBlessed = context.keyspace.isBlessed(record);
+  const isBlessed = context.keyspace.protections.isBlessed(record);
   reply.array(Number(isBlessed));
   if (isBlessed) reply.text(flag);
 }
@@ -81,7 +81,7 @@ function scan({ keyspace, database, level }: ReadContext, args: Args, reply: Rep
   let [skipped, bytes] = [0, 0];
   let record = stats.blessedKeys === 0 ? recordLimit : cursor;
   for (; record < recordLimit && found.length < count && bytes < bytesMax; record++) {
-    if (keyspace.isBlessed(record) && keyspace.isLiveIn(record, database)) {
+    if (keyspace.protections.isBlessed(record) && keyspace.isLiveIn(record, database)) {
       found.push(record);
       bytes += keyspace.keyLength(record);
     } else if (++skipped > agreedLimits.scanSkippedRecords) break;

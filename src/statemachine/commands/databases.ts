@@ -32,7 +32,7 @@ function swap(context: ApplyContext, args: Args, reply: ReplySink): void {
   const one = databaseAt(context, args, 1);
   const other = databaseAt(context, args, 2);
   if (one < 0 || other < 0) return reply.error(outOfRange);
-  context.keyspace.swapDatabases(one, other);
+  context.keyspace.databases.swap(one, other);
   context.parts.swapped(one, other);
   reply.ok();
 }

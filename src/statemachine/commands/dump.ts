@@ -131,7 +131,7 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
     context.notify('g', 'restore', args, 1);
   } else {
     if (isTree(type.code)) keyspace.dropTree(value);
-    keyspace.countPast('expired');
+    keyspace.expiry.countPast('expired');
     removeOrInvalidate(context, args, 1, record);
   }
   reply.ok();

@@ -79,8 +79,8 @@ function hasSpaceForName(context: ApplyContext, args: Args, record: number): boo
   // The bytes that eviction can't free: the protected keys, and the renamed key itself.
   const staying =
     protectedBytes +
-    (keyspace.protection(record) === Protection.none ? keyspace.charge(record) : 0);
-  return keyspace.canEvict() && staying + growth <= maxmemory;
+    (keyspace.protections.reasonOf(record) === Protection.none ? keyspace.charge(record) : 0);
+  return keyspace.limits.canEvict() && staying + growth <= maxmemory;
 }
 
 function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
@@ -97,10 +97,13 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
       const entry = entryOf(keyspace, record);
       // A queue stays protected from eviction, because its elements are still jobs even when a
       // worker has renamed it.
-      const staysProtected = keyspace.protection(record) === Protection.waitedFor;
-      const uses = keyspace.usesToCarry(record);
+      const staysProtected = keyspace.protections.reasonOf(record) === Protection.waitedFor;
+      const uses = keyspace.uses.usesToCarry(record);
       keyspace.remove(record);
-      keyspace.addCarriedUses(putAs(context, args, entry, context.database, staysProtected), uses);
+      keyspace.uses.addCarriedUses(
+        putAs(context, args, entry, context.database, staysProtected),
+        uses,
+      );
       context.notify('g', 'rename_from', args, 1);
       context.notify('g', 'rename_to', args, 2);
     }
@@ -176,8 +179,8 @@ function entryOf(keyspace: ApplyContext['keyspace'], record: number): Entry {
     value,
     due: keyspace.deadline(record),
     edited: keyspace.isEdited(record),
-    wasExempt: keyspace.isExempt(record),
-    isBlessed: keyspace.isBlessed(record),
+    wasExempt: keyspace.protections.isExempt(record),
+    isBlessed: keyspace.protections.isBlessed(record),
   };
 }
 
@@ -212,9 +215,9 @@ function putAs(
   }
   const record = keyspace.put(name, new ByteRange(value), due, database, type);
   if (edited) keyspace.markEdited(record);
-  if (staysProtected) keyspace.protectKey(record);
-  keyspace.setBlessed(record, isBlessed);
-  if (!wasExempt || keyspace.isExempt(record)) return record;
+  if (staysProtected) keyspace.protections.protectKey(record);
+  keyspace.protections.setBlessed(record, isBlessed);
+  if (!wasExempt || keyspace.protections.isExempt(record)) return record;
   const limited = context.applyTtlSettings(due);
   if (limited !== due) keyspace.setDue(record, limited);
   return record;
@@ -400,11 +403,11 @@ export const keyCommands: readonly KeyspaceSpec[] = [
     (context, _args, reply) => reply.integer(context.keyspace.sizeOf(context.database)),
   ),
   flush(40, 'flushdb', 'Removes all keys of the selected database.', (context, args) => {
-    context.keyspace.flushDatabase(context.database, args.count === 2 && args.is(1, 'ASYNC'));
+    context.keyspace.databases.flush(context.database, args.count === 2 && args.is(1, 'ASYNC'));
     context.parts.flushed(context.database);
   }),
   flush(41, 'flushall', 'Removes all keys of all databases.', (context) => {
-    context.keyspace.flush();
+    context.keyspace.databases.flushAll();
     context.parts.flushed(null);
   }),
 ];

@@ -87,7 +87,7 @@ const objectReads: readonly ReadSpec[] = [
     },
     91,
     ofKey(nil, ({ keyspace }, record, reply) => {
-      const uses = keyspace.useCount(record);
+      const uses = keyspace.uses.countOf(record);
       if (uses === null) reply.error(noFrequency);
       else reply.integer(uses);
     }),

@@ -19,7 +19,8 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { ByteRange, copyBytes } from '../bytes/byte-ranges.js';
 import { textOfBytes } from '../bytes/latin1.js';
 import { commandCode, databaseOf, opcodeOf, varintBytesMax } from '../entries/batch-format.js';
-import { ABSENT, type MissingKey } from '../keyspace/keyspace-view.js';
+import type { MissingKey } from '../keyspace/key-versions.js';
+import { ABSENT } from '../keyspace/keyspace-view.js';
 import { databaseOfKey, keyLengthOf, keyWord } from '../keyspace/records/record-table.js';
 import type { HistoryMark } from '../keyspace/state/removals.js';
 import { wordAt } from '../keyspace/trees/nodes.js';
@@ -57,7 +58,7 @@ export function watchVersion(context: ReadContext, args: Args, index: number): n
  * be 0 again. Returns null if the cluster's level is too low for that.
  */
 export function missingKeyMark({ keyspace, level }: ReadContext): HistoryMark | null {
-  return level >= Level.missingKeyWatches ? keyspace.historyMark() : null;
+  return level >= Level.missingKeyWatches ? keyspace.versions.historyMark() : null;
 }
 
 /**
@@ -383,7 +384,7 @@ export function watchesHold(context: ReadContext, args: Args): boolean {
     }
     at = keyEnd;
   }
-  return missing.length === 0 || context.keyspace.haveStayedMissing(missing);
+  return missing.length === 0 || context.keyspace.versions.haveStayedMissing(missing);
 }
 
 /** Finds a queued command by its opcode. */

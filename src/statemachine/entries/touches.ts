@@ -17,8 +17,8 @@ import { TgError } from '../../errors.js';
 export interface TouchedKeyspace {
   /** A record is the number that identifies a key in the keyspace. All are below this limit. */
   readonly recordLimit: number;
-  /** Returns true if a use of this key could affect eviction, and so is worth logging. */
-  wantsTouch(record: number): boolean;
+  /** Tells whether a use of a key could affect eviction, and so is worth logging. */
+  readonly uses: { wantsTouch(record: number): boolean };
   /** Returns a number that changes with every modification of the key. */
   version(record: number): number;
 }
@@ -45,7 +45,7 @@ export class TouchCollector {
     const word = record >>> 5;
     if (word >= this.noted.length) this.widen(word);
     const bit = 1 << (record & 31);
-    if ((this.noted[word]! & bit) !== 0 || !keyspace.wantsTouch(record)) return;
+    if ((this.noted[word]! & bit) !== 0 || !keyspace.uses.wantsTouch(record)) return;
     this.noted[word] = this.noted[word]! | bit;
     this.records[this.held] = record;
     this.versions[this.held] = keyspace.version(record);
@@ -78,7 +78,7 @@ export class TouchCollector {
 }
 
 /** The part of the keyspace that the collector of misses needs. */
-export interface MissedKeyspace {
+export interface MissSource {
   /** Tells whether a miss could affect eviction. Null if misses currently don't matter. */
   readonly misses: { wantsMiss(hash: number): boolean } | null;
 }
@@ -92,12 +92,12 @@ export class MissCollector {
     return this.held === this.hashes.length;
   }
 
-  note(keyspace: MissedKeyspace, hash: number): void {
-    if (!this.isFull && keyspace.misses?.wantsMiss(hash)) this.hashes[this.held++] = hash;
+  note({ misses }: MissSource, hash: number): void {
+    if (!this.isFull && misses?.wantsMiss(hash)) this.hashes[this.held++] = hash;
   }
 
   /** Ends the window. Returns each hash once, omitting keys that have since been stored again. */
-  drain({ misses }: MissedKeyspace): Int32Array {
+  drain({ misses }: MissSource): Int32Array {
     const left = this.hashes.subarray(0, this.held).filter((hash) => misses?.wantsMiss(hash));
     this.held = 0;
     return left.sort().filter((hash, at) => hash !== left[at - 1]);

@@ -152,12 +152,8 @@ export class SpaceReclaimer {
     this.state.blocks.newLongBytes = 0;
   }
 
-  get expiryOwed(): boolean {
-    return this.state.wheel.owed(this.nums[Num.nowMs]!);
-  }
-
   get workOwed(): boolean {
-    if (this.expiryOwed || this.ints[Int.sweepAt]! >= 0) return true;
+    if (this.state.wheel.owed(this.nums[Num.nowMs]!) || this.ints[Int.sweepAt]! >= 0) return true;
     if (this.ints[WALL_SHIFT_AT] !== 0 || !this.state.lazyFree.isEmpty) return true;
     return !this.state.flushed.isEmpty || this.areEvictionsOwed;
   }

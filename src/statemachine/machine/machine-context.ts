@@ -125,7 +125,7 @@ export class LogApplyContext implements ApplyContext {
   hasRoomFor(bytes: number): boolean {
     const { maxmemory } = this.keyspace;
     const fits = maxmemory === 0 || bytes + CHARGE_OVERHEAD_BYTES <= maxmemory;
-    return fits && this.keyspace.canMakeRoom();
+    return fits && this.keyspace.limits.canMakeRoom();
   }
 
   get level(): number {
@@ -147,7 +147,7 @@ export class LogApplyContext implements ApplyContext {
   find(args: Args, index: number, wanted: Wanted = 'value'): number {
     const record = this.peek(args, index);
     if (record === ABSENT) this.missed(args, index, wanted);
-    else if (args !== this.writeArgs) this.keyspace.touch(record);
+    else if (args !== this.writeArgs) this.keyspace.uses.touch(record);
     return record;
   }
 
@@ -161,7 +161,7 @@ export class LogApplyContext implements ApplyContext {
   missed(args: Args, index: number, wanted: Wanted = 'value'): void {
     const { keyspace } = this;
     if (wanted === 'value' || this.level < Level.valueMissesOnly) {
-      keyspace.misses?.missed(keyspace.hashOf(args, index, this.database));
+      keyspace.uses.misses?.missed(keyspace.uses.hashOf(args, index, this.database));
     }
     this.notify('m', 'keymiss', args, index);
   }
@@ -212,12 +212,16 @@ export class LogApplyContext implements ApplyContext {
     // `max-ttl` shortened. If the key had no deadline and `default-ttl` or `max-ttl` imposed one,
     // there is nothing to restore, because put() ignores imposed deadlines for such keys.
     const isShortened = dueMs !== 0 && due !== dueMs;
-    if (isShortened && this.keyspace.isExempt(record)) this.keyspace.setDue(record, dueMs);
+    if (isShortened && this.keyspace.protections.isExempt(record))
+      this.keyspace.setDue(record, dueMs);
     return record;
   }
 
   setDue(record: number, dueMs: number): void {
-    this.keyspace.setDue(record, this.keyspace.isExempt(record) ? dueMs : this.capped(dueMs));
+    this.keyspace.setDue(
+      record,
+      this.keyspace.protections.isExempt(record) ? dueMs : this.capped(dueMs),
+    );
   }
 
   applyTtlSettings(dueMs: number): number {

@@ -56,14 +56,14 @@ export class Preparation {
   prepare(data: Uint8Array): boolean {
     if (this.entry !== data) {
       // A small entry only needs a scan if it could change an existing value that exceeds a page.
-      if (data.length < machineLimits.preparedBytesMin && !this.keyspace.hasLargeValues)
+      if (data.length < machineLimits.preparedBytesMin && !this.keyspace.memory.hasLargeValues)
         return true;
       this.entry = data;
       this.inspect(data);
     }
-    if (this.pagesWanted === 0) return this.keyspace.ready.step();
+    if (this.pagesWanted === 0) return this.keyspace.memory.ready.step();
     this.pagesWanted--;
-    this.keyspace.pages.makeReady();
+    this.keyspace.memory.pages.makeReady();
     return false;
   }
 
@@ -74,8 +74,8 @@ export class Preparation {
     this.pagesWanted = 0;
     this.wanted.clear();
     this.wantedBytes = 0;
-    this.keyspace.ready.clear();
-    this.keyspace.pages.endReady();
+    this.keyspace.memory.ready.clear();
+    this.keyspace.memory.pages.endReady();
   }
 
   private inspect(data: Uint8Array): void {
@@ -146,13 +146,14 @@ export class Preparation {
     const hash = hashKey(args.bytes, args.start(key), args.end(key), database);
     const keyLength = args.length(key);
     if (keyLength + length <= (this.wanted.get(hash) ?? 0)) return;
-    const bytes = this.keyspace.freshBytes(record, keyLength, length);
+    const bytes = this.keyspace.memory.freshBytes(record, keyLength, length);
     if (bytes > 0 && this.wantBytes(bytes)) this.wanted.set(hash, bytes);
   }
 
   /** Requests prefaulted memory. Returns false if the entry has already requested too much. */
   private wantBytes(bytes: number): boolean {
-    const { maxmemory, ready, capacity } = this.keyspace;
+    const { maxmemory, capacity } = this.keyspace;
+    const { ready } = this.keyspace.memory;
     // The keyspace cannot hold more than this at once.
     const totalBytesMax =
       maxmemory === 0

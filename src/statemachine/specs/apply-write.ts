@@ -85,7 +85,7 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   if (level < Level.oversizedRenames || (name !== 'rename' && name !== 'renamenx')) return false;
   const record = context.peek(args, 1);
   if (record === ABSENT) return false;
-  if (keyspace.isBlessed(record)) return true;
+  if (keyspace.protections.isBlessed(record)) return true;
   const { eviction, maxmemory } = keyspace;
   if (eviction.scope === 'none') return true;
   if (eviction.scope === 'volatile' && keyspace.dueMs(record) === 0) return true;
@@ -95,7 +95,8 @@ function isHarmlessRename(context: ReadContext, { name }: WriteSpec, args: Args)
   )
     return true;
   const isEvictableQueue = keyspace.names.isEvictableQueue(args.bytes, args.start(2), args.end(2));
-  if (keyspace.protection(record) === Protection.waitedFor && !isEvictableQueue) return true;
+  if (keyspace.protections.reasonOf(record) === Protection.waitedFor && !isEvictableQueue)
+    return true;
   if (keyspace.names.hasPrefix(args.bytes, args.start(2), args.end(2))) return true;
   return isTree(keyspace.typeOf(record)) && keyspace.charge(record) > maxmemory;
 }
@@ -146,7 +147,7 @@ function movesToSafeKey(context: ApplyContext, spec: WriteSpec, args: Args): boo
   const { keyspace, database } = context;
   const key = [args.bytes, args.start(2), args.end(2)] as const;
   const record = keyspace.find(...key, database);
-  if (record !== ABSENT && !keyspace.isEvictable(record)) return true;
+  if (record !== ABSENT && !keyspace.eviction.mayEvict(record)) return true;
   const { names, eviction } = keyspace;
   if (names.hasPrefix(...key)) return true;
   if (eviction.scope === 'reloadable') return !names.isReloadable(...key, database);
@@ -181,8 +182,8 @@ export function fitsBesideProtected(context: ApplyContext, spec: WriteSpec, args
     const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
     if (record === ABSENT) return 0;
     const stays = countsAll
-      ? !keyspace.isEvictable(record)
-      : keyspace.protection(record) !== Protection.none;
+      ? !keyspace.eviction.mayEvict(record)
+      : keyspace.protections.reasonOf(record) !== Protection.none;
     return stays ? keyspace.charge(record) : 0;
   });
   return missing <= replaced.reduce((sum, bytes) => sum + bytes, 0);

@@ -8,14 +8,10 @@ import { firstLevel, Level } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type {
-  ExpiryCounts,
-  Invalidations,
-  KeyProtection,
+  KeyspaceControls,
   MutableKeyspace,
   MutableTrees,
   StreamedView,
-  UndoableChanges,
-  UseCounting,
 } from '../keyspace/keyspace-view.js';
 import type { EventClass } from '../keyspace/records/key-listener.js';
 
@@ -342,14 +338,7 @@ export interface ApplyContext extends ReadContext {
    * key-uses.ts does that once for the whole write.
    */
   writeArgs: Args | null;
-  readonly keyspace: MutableKeyspace &
-    UseCounting &
-    MutableTrees &
-    KeyProtection &
-    ExpiryCounts &
-    Invalidations &
-    UndoableChanges &
-    StreamedView;
+  readonly keyspace: MutableKeyspace & MutableTrees & KeyspaceControls & StreamedView;
   /** Commands may use the databases below this number, which is a setting. */
   readonly databaseCount: number;
   /** The log index of the entry that is being applied. */

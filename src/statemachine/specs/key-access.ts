@@ -47,7 +47,7 @@ export function removeKey(context: ApplyContext, args: Args, index: number, reco
  */
 export function invalidateAbsent(context: ApplyContext, args: Args, index: number): void {
   const { keyspace, database } = context;
-  keyspace.invalidate(args.bytes, args.start(index), args.end(index), database);
+  keyspace.versions.invalidate(args.bytes, args.start(index), args.end(index), database);
   keyspace.listener?.invalidated?.(args.bytes, args.start(index), args.end(index), database);
 }
 

@@ -16,7 +16,7 @@ import { hasOneKey, keyPositions } from './key-arguments.js';
 export function beginUses(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
   if (context.level < Level.usesOfAllWrites || runsOtherCommands(spec)) return null;
   context.writeArgs = args;
-  return context.keyspace.beginCommand();
+  return context.keyspace.uses.beginCommand();
 }
 
 /** Returns true if the write has no keys, or runs other commands that count their own keys. */
@@ -34,13 +34,14 @@ export function endUses(context: ApplyContext, spec: WriteSpec, args: Args, befo
   const { keyspace, database } = context;
   const isCancelled = context.writeArgs === null;
   context.writeArgs = null;
-  keyspace.endCommand();
+  keyspace.uses.endCommand();
   if (isCancelled) return;
   // If every key has changed, the keyspace has already counted their uses.
   if (hasOneKey(spec) ? keyspace.changes !== before : changesAllKeys(spec)) return;
   for (const key of keyPositions(spec, args)) {
     const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
-    if (record !== ABSENT && keyspace.isUnchanged(record, before)) keyspace.touchUnchanged(record);
+    if (record !== ABSENT && keyspace.versions.isUnchanged(record, before))
+      keyspace.uses.touchUnchanged(record);
   }
 }
 

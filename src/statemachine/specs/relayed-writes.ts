@@ -104,7 +104,9 @@ export function dropUnguarded(context: ApplyContext, spec: WriteSpec, args: Args
       // The prefix now has something to lose, so its relay must not go on to clear it.
       const pairing = { ...deadline.pairing!, lapsesAtMs: nowMs };
       const lapsed = { ...deadline, passesFromMs: null, pairing };
-      keyspace.setRelayed(keyspace.relayed.all.map((each) => (each === deadline ? lapsed : each)));
+      keyspace.protections.setRelayed(
+        keyspace.relayed.all.map((each) => (each === deadline ? lapsed : each)),
+      );
     } else if (spec.storing !== undefined && onlyTakesFills(deadline)) {
       if (record !== ABSENT && keyspace.typeOf(record) !== stringType) continue;
       if (record !== ABSENT) removeKey(context, args, at, record);

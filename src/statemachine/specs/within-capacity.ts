@@ -103,7 +103,7 @@ export function applyWithinCapacity(
 function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string | null {
   const { keyspace } = context;
   const { capacity } = keyspace;
-  if (capacity.isOverdrawn && needsMemory(spec, args) && !keyspace.canEvict()) {
+  if (capacity.isOverdrawn && needsMemory(spec, args) && !keyspace.limits.canEvict()) {
     // The writes of scripts are checked one by one.
     if (spec.group !== 'scripting') return memoryFullText;
   }
@@ -133,7 +133,7 @@ export function admitsTogether(
   const needed = growthMax * (bytes + count * chargeOf(0)) + unshared;
   if (needed > (capacity.pagesToGrow - roundingPages) * SLAB_PAGE_BYTES) return false;
   if (!adds) return true;
-  if (capacity.isOverdrawn && !keyspace.canEvict()) return false;
+  if (capacity.isOverdrawn && !keyspace.limits.canEvict()) return false;
   // While all data together is below a tree's size limit, no single tree can have reached it.
   return capacity.hasRoomForBlocks(0) && usedBytes < capacity.limits.fullTreeBytesMin;
 }

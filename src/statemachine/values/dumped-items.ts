@@ -25,7 +25,13 @@ export function replyDumped(
 ): void {
   const head = Uint8Array.of(kind, ...dumpedLength(count));
   tree.seekAt(isReversed ? membersFrom + count - 1 : membersFrom);
-  replyPayload(keyspace.holdTree(tree, count, isReversed), tree.charge, head, strings, reply);
+  replyPayload(
+    keyspace.streamedReads.holdTree(tree, count, isReversed),
+    tree.charge,
+    head,
+    strings,
+    reply,
+  );
 }
 
 /**

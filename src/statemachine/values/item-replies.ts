@@ -75,12 +75,16 @@ export function replyItems(
   const length =
     tree.charge < agreedLimits.streamedPieceBytes ? 0 : (tree.charge / tree.size) * count;
   if (length > agreedLimits.streamedPieceBytes && reply.defers(length)) {
-    return reply.late(new ItemsReply(keyspace.holdTree(tree, count, isReversed), strings, choose));
+    return reply.late(
+      new ItemsReply(keyspace.streamedReads.holdTree(tree, count, isReversed), strings, choose),
+    );
   }
   for (let left = count, sent = 0; left > 0; left--) {
     // The items of the range may be far longer than the average.
     if (sent > agreedLimits.streamedPieceBytes && reply.isFull === true) {
-      return reply.late(new ItemsReply(keyspace.holdTree(tree, left, isReversed), strings, choose));
+      return reply.late(
+        new ItemsReply(keyspace.streamedReads.holdTree(tree, left, isReversed), strings, choose),
+      );
     }
     if (isLive(tree, strings) && choose(1) === 0) {
       replyItem(keyspace, tree, strings, reply);
@@ -126,7 +130,7 @@ export function replyItem(
   tree.read();
   const { bytes, start, end } = tree.nodes;
   if (end - start >= agreedLimits.streamedValueBytesMin && reply.defers(end - start)) {
-    return reply.late(new ItemsReply(keyspace.holdTree(tree, 1), strings, all));
+    return reply.late(new ItemsReply(keyspace.streamedReads.holdTree(tree, 1), strings, all));
   }
   begin(strings, reply);
   for (let nth = 0; nth < strings.count; nth++) {

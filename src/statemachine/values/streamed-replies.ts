@@ -58,7 +58,7 @@ export function replyRange(
   // A short value is only worth streaming if its copy would take clearly more memory than a pending
   // streamed reply.
   if (isLong ? reply.defers(length) : length > 2 * overheadBytes && reply.isFull === true) {
-    return reply.late(new ValueReply(keyspace.holdValue(record), from, to));
+    return reply.late(new ValueReply(keyspace.streamedReads.holdValue(record), from, to));
   }
   const start = keyspace.valueStart(record);
   reply.bulk(keyspace.valueBuffer(record), start + from, start + to);

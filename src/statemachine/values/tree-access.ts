@@ -155,6 +155,6 @@ export function fitsMemory(context: ApplyContext, record: number, more: number):
     isAdmitted ||
     maxmemory === 0 ||
     more + (record === ABSENT ? 0 : keyspace.charge(record)) <= maxmemory ||
-    (context.isFinishingScript && record !== ABSENT && !keyspace.isEvictable(record))
+    (context.isFinishingScript && record !== ABSENT && !keyspace.eviction.mayEvict(record))
   );
 }

@@ -37,7 +37,7 @@ it('lists the next keys in order, with the reason', async () => {
   await command('FLUSHALL');
   for (const name of ['page:1', 'page:2', 'misc:3', 'page:é\n']) await command('SET', name, 'v');
   await command('SET', 'page:5', 'v', 'EX', '100');
-  for (const _ of [1, 2]) node.machine.keyspace.touch(1);
+  for (const _ of [1, 2]) node.machine.keyspace.uses.touch(1);
   await command('CONFIG', 'SET', 'maxkeys', '5');
   const found = await look('?count=5');
   expect(found).toMatchObject({ policy: 'allkeys-tlru', maxkeys: 5, nextFrom: 'probation' });

@@ -66,7 +66,7 @@ it('moves no entry from before an outage when the time of the log is corrected a
   watch.applied(entry(2, 'noop', 3), undefined, false);
   // The first command after the outage has the time of the last one before it.
   watch.applied(entry(3, 'command', 3), undefined, false);
-  machine.keyspace.correctWall(60_000);
+  machine.keyspace.expiry.correctWall(60_000);
   watch.applied(entry(4, 'command', 3), undefined, false);
   expect([1, 2, 3, 4].map((index) => watch.unixMsOf(index, now) - now)).toEqual([
     0, 60_000, 60_000, 60_000,

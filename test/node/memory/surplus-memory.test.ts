@@ -8,11 +8,13 @@ it('pauses briefly after a page that was moved, and for long after an arena', ()
   const releasedBySteps = [0, machineLimits.pageArenaBytes, 0, machineLimits.pageArenaBytes];
   const keyspace = {
     stats: { allocatedBytes: 10 * machineLimits.pageArenaBytes },
-    hasSurplusMemory: true,
-    returnMemory(): boolean {
-      const bytes = releasedBySteps.shift();
-      this.stats.allocatedBytes -= bytes ?? 0;
-      return bytes !== undefined;
+    memory: {
+      hasSurplus: true,
+      returnSurplus(): boolean {
+        const bytes = releasedBySteps.shift();
+        keyspace.stats.allocatedBytes -= bytes ?? 0;
+        return bytes !== undefined;
+      },
     },
   };
   const pausesMs: number[] = [];
@@ -38,8 +40,7 @@ it.each([
 ])('ends its wait only above its share: 100 bytes of %i', (share, expected) => {
   const keyspace = {
     stats: { allocatedBytes: 100 },
-    hasSurplusMemory: true,
-    returnMemory: () => true,
+    memory: { hasSurplus: true, returnSurplus: () => true },
   };
   const pausesMs: number[] = [];
   const after = (delayMs: number) => {
@@ -59,8 +60,7 @@ it.each([
 it('keeps pace with writers that replace the values by those of another size', () => {
   const keyspace = {
     stats: { allocatedBytes: 100 },
-    hasSurplusMemory: true,
-    returnMemory: () => --keyspace.stats.allocatedBytes > 0,
+    memory: { hasSurplus: true, returnSurplus: () => --keyspace.stats.allocatedBytes > 0 },
   };
   const due: (() => void)[] = [];
   const after = (delayMs: number, run: () => void) => {

@@ -17,7 +17,7 @@ function start(settings: Readonly<Record<string, string>> = {}) {
   const run = (line: string) => machine.run(...line.split(' '));
   const bless = (how: string, key: string) => machine.runSub(`bless|${how}`, key, 'NO-EVICT');
   const isEvictable = (key: string) =>
-    keyspace.isEvictable(keyspace.find(Buffer.from(key), 0, key.length));
+    keyspace.eviction.mayEvict(keyspace.find(Buffer.from(key), 0, key.length));
   return { machine, keyspace, run, bless, isEvictable };
 }
 
@@ -52,7 +52,7 @@ it('a blessing and the other protections come and go independently', () => {
   const { keyspace, run, bless, isEvictable } = start({ 'keep-prefixes': 'kept' });
   const keys = ['queue', 'kept', 'lock', 'late'];
   run('RPUSH queue job');
-  keyspace.protectWaitedFor(Buffer.from('queue'));
+  keyspace.protections.protectWaitedFor(Buffer.from('queue'));
   run('SET kept v');
   run('SET lock v EX 100 NOEVICT');
   run('SET late v');
@@ -62,8 +62,8 @@ it('a blessing and the other protections come and go independently', () => {
   expect(keys.filter(isEvictable)).toEqual([]);
 
   for (const key of keys) bless('set', key);
-  keyspace.setEvictableQueues('queue');
-  keyspace.protectPrefixes('');
+  keyspace.protections.setEvictableQueues('queue');
+  keyspace.protections.protectPrefixes('');
   run('PERSIST lock');
   run('SET late v');
   expect(keys.filter(isEvictable)).toEqual([]);

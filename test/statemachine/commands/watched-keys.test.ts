@@ -25,7 +25,7 @@ it('each watched key is compared with few others', () => {
 
 it.each([9, 10])('a key that level %i wrote when the versions wrapped is not absent', (level) => {
   const node = new CommandMachine([['level', String(level)]]);
-  node.machine.keyspace.skipVersions(2 ** 32 - 1);
+  node.machine.keyspace.versions.skip(2 ** 32 - 1);
   node.run('SET', 'k', 'v');
   node.replay(encodeLevel(node.nowMs, 1, 10));
   const builder = new TransactionBuilder();

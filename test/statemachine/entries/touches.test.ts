@@ -32,7 +32,7 @@ describe('TouchCollector', () => {
   it('skips keys with three uses and keys that changed within the window', () => {
     const keyspace = full();
     const collector = new TouchCollector();
-    for (let at = 0; at < 3; at++) keyspace.touch(1);
+    for (let at = 0; at < 3; at++) keyspace.uses.touch(1);
     for (const slot of [0, 1, 2, 3]) collector.note(keyspace, slot);
     keyspace.remove(2);
     put(keyspace, 'takes-slot-2');
@@ -44,13 +44,13 @@ describe('TouchCollector', () => {
     const keyspace = full();
     const collector = new TouchCollector();
     for (let slot = 0; slot < 10; slot++) collector.note(keyspace, slot);
-    keyspace.flush();
+    keyspace.databases.flushAll();
     expect(collector.drain(keyspace).length).toBe(0);
   });
 
   it('has a limited size', () => {
     const collector = new TouchCollector();
-    const keyspace = { recordLimit: 10 ** 9, wantsTouch: () => true, version: () => 1 };
+    const keyspace = { recordLimit: 10 ** 9, uses: { wantsTouch: () => true }, version: () => 1 };
     for (let slot = 0; slot < agreedLimits.touchRecordsMax + 500; slot++) {
       collector.note(keyspace, slot * 3);
     }
@@ -68,12 +68,12 @@ describe('applyTouches', () => {
     keyspace.remove(reused);
     expect(put(keyspace, 'other')).toBe(reused);
     for (let round = 0; round < 3; round++) {
-      keyspace.applyTouches([twice, reused, 5000], validAt);
+      keyspace.uses.applyTouches([twice, reused, 5000], validAt);
     }
-    expect(keyspace.wantsTouch(twice)).toBe(false);
-    expect(keyspace.wantsTouch(reused)).toBe(true);
-    for (let round = 0; round < 3; round++) keyspace.applyTouches([reused], keyspace.changes);
-    expect(keyspace.wantsTouch(reused)).toBe(false);
+    expect(keyspace.uses.wantsTouch(twice)).toBe(false);
+    expect(keyspace.uses.wantsTouch(reused)).toBe(true);
+    for (let round = 0; round < 3; round++) keyspace.uses.applyTouches([reused], keyspace.changes);
+    expect(keyspace.uses.wantsTouch(reused)).toBe(false);
   });
 });
 

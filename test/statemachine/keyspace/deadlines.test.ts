@@ -126,7 +126,7 @@ it.each([1, 2, 3, 4])('many keys move a few at a time, equally on all nodes: see
     } else if (kind === 6) {
       machine.run('DEL', key);
       ends.delete(key);
-    } else if (next(4) === 0 && !machine.machine.keyspace.isCorrecting) {
+    } else if (next(4) === 0 && !machine.machine.keyspace.expiry.isCorrecting) {
       aheadMs = next(4 * hourMs) - 2 * hourMs;
       machine.correct(aheadMs);
     }

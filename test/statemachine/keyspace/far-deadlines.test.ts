@@ -69,7 +69,7 @@ it.each(['allkeys-tlru', 'tlru-due'])(
       );
     }
     machine.nowMs += 6000;
-    while (machine.machine.keyspace.workOwed || machine.machine.keyspace.expiryOwed) {
+    while (machine.machine.keyspace.workOwed || machine.machine.keyspace.expiry.isOwed) {
       machine.replay(encodePulse(machine.nowMs, 1));
     }
     const left = [...ends.values()].filter((end) => end > machine.nowMs);

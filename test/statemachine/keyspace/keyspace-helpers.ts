@@ -120,6 +120,6 @@ export function randomStep(
     const length = Math.max(0, keyspace.valueLength(slot) + next(600) - 200);
     keyspace.resizeValue(slot, length);
     if (length > 0) keyspace.valueBuffer(slot)[keyspace.valueStart(slot) + length - 1] = 7;
-  } else if (kind < 19) keyspace.touch(slot);
+  } else if (kind < 19) keyspace.uses.touch(slot);
   else keyspace.advance(keyspace.nowMs + next(800));
 }

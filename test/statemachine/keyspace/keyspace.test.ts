@@ -47,6 +47,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 interface Timed extends MutableKeyspace {
+  readonly databases: { flushAll(): void };
   advance(nowMs: number): void;
 }
 
@@ -56,7 +57,7 @@ function nameOf(number: number): string {
 
 function run(keyspace: Timed, change: Step, seed: number): void {
   if (change.op === 'advance') return keyspace.advance(keyspace.nowMs + change.by);
-  if (change.op === 'flush') return keyspace.flush();
+  if (change.op === 'flush') return keyspace.databases.flushAll();
   const name = nameOf(change.key);
   const slot = find(keyspace, name);
   if (change.op === 'put') {
@@ -189,7 +190,7 @@ describe('Keyspace', () => {
     seen.add(keyspace.version(slot));
     keyspace.resizeValue(slot, 9);
     seen.add(keyspace.version(slot));
-    keyspace.touch(slot);
+    keyspace.uses.touch(slot);
     seen.add(keyspace.version(slot));
     keyspace.remove(slot);
     seen.add(keyspace.version(put(keyspace, 'a')));
@@ -202,11 +203,11 @@ describe('Keyspace', () => {
     keyspace.advance(999);
     for (let at = 0; at < count; at++) put(keyspace, `k${at}`, 'v', 1000);
     expect(has(keyspace, 'k5')).toBe(true);
-    expect(keyspace.expiryOwed).toBe(false);
+    expect(keyspace.expiry.isOwed).toBe(false);
     keyspace.advance(1000);
     for (let at = 0; at < count; at++) expect(has(keyspace, `k${at}`)).toBe(false);
     expect(keyspace.size).toBe(count - agreedLimits.expirePerEntryMax);
-    expect(keyspace.expiryOwed).toBe(true);
+    expect(keyspace.expiry.isOwed).toBe(true);
     keyspace.advance(1000);
     keyspace.advance(1000);
     expect([keyspace.size, keyspace.stats.keysWithTtl, keyspace.stats.expired]).toEqual([
@@ -214,7 +215,7 @@ describe('Keyspace', () => {
       0,
       count,
     ]);
-    expect(keyspace.expiryOwed).toBe(false);
+    expect(keyspace.expiry.isOwed).toBe(false);
   });
 
   it('creates a new key in place of an expired one that is not removed yet', () => {
@@ -242,8 +243,8 @@ describe('Keyspace', () => {
     for (let at = 0; at < 5; at++) put(keyspace, `k${at}`, 'v', 9000 + at);
     keyspace.advance(700);
     const version = keyspace.version(find(keyspace, 'k4'));
-    keyspace.flush();
-    expect([keyspace.size, keyspace.usedBytes, keyspace.nextDueMs()]).toEqual([0, 0, 0]);
+    keyspace.databases.flushAll();
+    expect([keyspace.size, keyspace.usedBytes, keyspace.expiry.nextDueMs()]).toEqual([0, 0, 0]);
     expect([keyspace.maxmemory, keyspace.maxkeys, keyspace.policy]).toEqual([1000, 3, 'tlru-due']);
     expect([keyspace.nowMs, keyspace.stats.evicted]).toEqual([700, 2]);
     expect(keyspace.version(put(keyspace, 'k4'))).toBeGreaterThan(version);
@@ -253,7 +254,7 @@ describe('Keyspace', () => {
     const keyspace = new Keyspace();
     const reuses = () => {
       const page = keyspace.keyBuffer(put(keyspace, 'before'));
-      keyspace.flush();
+      keyspace.databases.flushAll();
       return keyspace.keyBuffer(put(keyspace, 'after!')) === page;
     };
     expect(reuses()).toBe(true);
@@ -272,7 +273,7 @@ describe('Keyspace', () => {
     const flush = (valueBytes: number) => {
       put(keyspace, 'key', new Uint8Array(valueBytes));
       const { allocatedBytes } = keyspace.stats;
-      keyspace.flush();
+      keyspace.databases.flushAll();
       return allocatedBytes;
     };
     flush(1);

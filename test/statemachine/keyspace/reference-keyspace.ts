@@ -11,7 +11,6 @@ interface Entry {
   value: Uint8Array;
   dueMs: number;
   version: number;
-  touches: number;
 }
 
 function nameOf(bytes: Uint8Array, start: number, end: number): string {
@@ -23,6 +22,7 @@ function nameOf(bytes: Uint8Array, start: number, end: number): string {
 export class ReferenceKeyspace implements MutableKeyspace {
   nowMs = 0;
   readonly maxmemory = 0;
+  readonly databases = { flushAll: () => this.flush() };
   private readonly slots = new Map<string, number>();
   private entries: (Entry | null)[] = [];
   private freeSlots: number[] = [];
@@ -54,10 +54,6 @@ export class ReferenceKeyspace implements MutableKeyspace {
     return key.length + value.length + 56;
   }
 
-  useCount(): null {
-    return null;
-  }
-
   get recordLimit(): number {
     return this.entries.length;
   }
@@ -69,11 +65,6 @@ export class ReferenceKeyspace implements MutableKeyspace {
       if (this.isLive(slot)) live.push(this.entryAt(slot).name);
     }
     return live;
-  }
-
-  /** Returns how often touch() was called for the key in this slot. */
-  touches(slot: number): number {
-    return this.entryAt(slot).touches;
   }
 
   find(bytes: Uint8Array, start: number, end: number): number {
@@ -159,14 +150,6 @@ export class ReferenceKeyspace implements MutableKeyspace {
     throw new Error('the reference has one database');
   }
 
-  swapDatabases(): void {
-    throw new Error('the reference has one database');
-  }
-
-  flushDatabase(): void {
-    this.flush();
-  }
-
   put(key: ByteRange, value: ByteRange, dueMs: number): number {
     const name = nameOf(key.bytes, key.start, key.end);
     const held = this.slots.get(name);
@@ -205,11 +188,7 @@ export class ReferenceKeyspace implements MutableKeyspace {
     this.freeSlots.push(slot);
   }
 
-  touch(slot: number): void {
-    this.entryAt(slot).touches++;
-  }
-
-  flush(): void {
+  private flush(): void {
     this.slots.clear();
     this.entries = [];
     this.freeSlots = [];
@@ -223,7 +202,6 @@ export class ReferenceKeyspace implements MutableKeyspace {
       value: new Uint8Array(0),
       dueMs: 0,
       version: 0,
-      touches: 0,
     };
     this.slots.set(name, slot);
     return slot;

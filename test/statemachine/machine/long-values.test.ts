@@ -60,7 +60,7 @@ describe('long values', { tags: 'release' }, () => {
       const before = other.state();
       const view = other.machine.openSnapshot();
       const slot = keyspace.find(Buffer.from('k1'), 0, 2);
-      const held = slot < 0 ? null : keyspace.holdValue(slot);
+      const held = slot < 0 ? null : keyspace.streamedReads.holdValue(slot);
       const expected =
         held === null ? '' : Buffer.from(held.view(0, held.length)).toString('latin1');
       for (let at = 0; at < 5; at++) {

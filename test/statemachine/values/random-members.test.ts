@@ -59,7 +59,7 @@ it('fields are found while half of them wait for their removal', { tags: 'releas
   machine.run('HPEXPIRE', 'h', '5', 'FIELDS', String(count / 2), ...fields.slice(0, count / 2));
   machine.nowMs += 10;
   machine.run('DBSIZE');
-  expect(machine.machine.keyspace.expiryOwed).toBe(true);
+  expect(machine.machine.keyspace.expiry.isOwed).toBe(true);
   const isLive = (field: string) => Number(field.slice(6)) >= count / 2;
   const reads = vi.spyOn(Nodes.prototype, 'read');
   for (const wanted of [[], ['1'], ['500'], ['-500']]) {

@@ -165,7 +165,7 @@ export class Job {
     record: number,
   ): 'meant' | 'spared' | 'refused' | 'needless' {
     const { action, until } = this.request;
-    if (!keyspace.isUnchanged(record, until)) return 'spared';
+    if (!keyspace.versions.isUnchanged(record, until)) return 'spared';
     if (action === 'persist' && keyspace.dueMs(record) === 0) return 'needless';
     const start = keyspace.keyStart(record);
     const end = start + keyspace.keyLength(record);

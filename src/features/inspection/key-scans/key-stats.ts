@@ -27,7 +27,7 @@ export class KeyStats {
     this.bytes += keyspace.charge(record);
     const dueMs = keyspace.dueMs(record);
     if (dueMs !== 0 && dueMs <= keyspace.nowMs + soonMs) this.soonGone++;
-    const uses = keyspace.useCount(record);
+    const uses = keyspace.uses.countOf(record);
     if (uses === null) this.usedMost = null;
     else if (uses >= usedMost && this.usedMost !== null) this.usedMost++;
     if (keyspace.keyLength(record) > sampleBytesMax) return;

@@ -328,7 +328,7 @@ export class QueueWatch implements HandOutListener {
 }
 
 function isQueue(keyspace: StreamedView, record: number): boolean {
-  const kept = keyspace.protection(record);
+  const kept = keyspace.protections.reasonOf(record);
   if (kept === Protection.none || !keyspace.isLive(record) || !isTree(keyspace.typeOf(record)))
     return false;
   if (keyspace.keyLength(record) > agreedLimits.waitedNameBytesMax) return false;

@@ -132,8 +132,8 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
   const count = query.number('count') ?? 20;
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
-  const { evictionPreview, maxkeys, policy, usedBytes, size, protectedKeys, protectedBytes } =
-    keyspace;
+  const { evictionPreview } = keyspace.limits;
+  const { maxkeys, policy, usedBytes, size, protectedKeys, protectedBytes } = keyspace;
   const next = evictionPreview.next(count);
   const rows = rowsOf(exchange, next, database);
   const { nextToLeave } = evictionPreview;
@@ -164,7 +164,7 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
 /** Returns false if the client has disconnected. */
 async function scanUnevictable(exchange: Exchange<Parts>, visit: KeyVisitor): Promise<boolean> {
   const filter: KeyVisitor = (keyspace, record) => {
-    if (!keyspace.isEvictable(record)) visit(keyspace, record);
+    if (!keyspace.eviction.mayEvict(record)) visit(keyspace, record);
   };
   return (await runKeyScan(exchange, filter, { inAllDatabases: true })) !== null;
 }

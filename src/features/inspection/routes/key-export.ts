@@ -109,16 +109,17 @@ class Lines {
     const ttlMs = remainingTtlMs(this.server.group, record);
     const { name: type } = typeOfValue(keyspace, record);
     // A collection that replaced such a string is protected too, but no import could restore that.
-    const isProtected = type === 'string' && keyspace.protection(record) === Protection.untilDue;
+    const isProtected =
+      type === 'string' && keyspace.protections.reasonOf(record) === Protection.untilDue;
     const marks = {
       ...(isProtected && { noEvict: true }),
-      ...(keyspace.isBlessed(record) && { blessed: true }),
+      ...(keyspace.protections.isBlessed(record) && { blessed: true }),
       ...(keyspace.isMarkedReloadable(record) && { reloadable: true }),
     };
     const row = { key, fields: { keyEncoding: 'percent', type, ttlMs, ...marks } };
     if (isTree(keyspace.typeOf(record))) return this.addCollection(row, keyspace, record);
     if (keyspace.valueLength(record) > pieceBytes) {
-      return this.addLong(row, piecesOf(keyspace.holdValue(record)));
+      return this.addLong(row, piecesOf(keyspace.streamedReads.holdValue(record)));
     }
     const bytes = valueAt(keyspace, record);
     return this.addShort(row, utf8TextOf(bytes), bytes);

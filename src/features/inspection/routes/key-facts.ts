@@ -68,11 +68,11 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   if (version === 0 || record === ABSENT) throw noSuchKey();
   const rows = new KeyRows(exchange);
   rows.add(keyspace, record);
-  const kept = reasons[keyspace.protection(record)] ?? null;
-  const isEvictable = keyspace.isEvictable(record);
+  const kept = reasons[keyspace.protections.reasonOf(record)] ?? null;
+  const isEvictable = keyspace.eviction.mayEvict(record);
   const isMarkedReloadable = keyspace.isMarkedReloadable(record);
-  const isBlessed = keyspace.isBlessed(record);
-  const uses = keyspace.useCount(record);
+  const isBlessed = keyspace.protections.isBlessed(record);
+  const uses = keyspace.uses.countOf(record);
   const name = key.toString('latin1');
   const [holders, waiting] = await Promise.all([
     countAll(server, 'holders-of-key', name),

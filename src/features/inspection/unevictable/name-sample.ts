@@ -36,7 +36,7 @@ export class NameSample {
     this.kept.push({
       name: latin1Text(keyspace.keyBuffer(record).subarray(start, end)),
       isCut: length > sampledNameBytesMax,
-      isProtected: keyspace.protection(record) !== Protection.none,
+      isProtected: keyspace.protections.reasonOf(record) !== Protection.none,
       weight,
       priority,
     });

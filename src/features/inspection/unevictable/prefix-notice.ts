@@ -77,7 +77,7 @@ export class PrefixNotice {
     const sample = new NameSample(measureOf(group.keyspace()));
     const pauseMs = Math.max(pauseMsMin, pauseMsPerKey * group.keyspace().size);
     const scan = keyScans.beginForNode((keyspace, record) => {
-      if (!keyspace.isEvictable(record)) sample.add(keyspace, record);
+      if (!keyspace.eviction.mayEvict(record)) sample.add(keyspace, record);
     });
     this.isScanning = true;
     try {

@@ -26,10 +26,10 @@ export function evictableUnder(proposed: PrefixLists, current: PrefixLists) {
     const bytes = keyspace.keyBuffer(record);
     const start = keyspace.keyStart(record);
     const end = start + keyspace.keyLength(record);
-    const protection = keyspace.protection(record);
+    const protection = keyspace.protections.reasonOf(record);
     const isProtected =
       protection === Protection.byPrefix
-        ? names.isWaitedFor(bytes, start, end) || keyspace.isBlessed(record)
+        ? names.isWaitedFor(bytes, start, end) || keyspace.protections.isBlessed(record)
         : protection !== Protection.none;
     if (policy === 'noeviction' || isProtected || isKept(bytes, start, end)) return false;
     if (policy.startsWith('volatile-')) return keyspace.deadline(record) !== 0;

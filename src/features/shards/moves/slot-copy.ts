@@ -56,7 +56,7 @@ export class SlotCopy implements KeyListener, CopyTools {
     this.endRecord = keyspace.recordLimit;
     listeners.add(this);
     // Changes to trees must be seen as they happen, to find the items that differ from the copy.
-    const endWatch = keyspace.watchTrees(this.trees);
+    const endWatch = keyspace.streamedReads.watchTrees(this.trees);
     this.close = () => {
       listeners.remove(this);
       endWatch();

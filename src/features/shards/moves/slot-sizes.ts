@@ -42,7 +42,7 @@ export async function measureSlots({
       const charge = keyspace.charge(record);
       bytes[slot]! += charge;
       if (charge > largestBytes[slot]!) largestBytes[slot] = charge;
-      if (keyspace.isEvictable(record)) continue;
+      if (keyspace.eviction.mayEvict(record)) continue;
       protectedKeys[slot]!++;
       protectedBytes[slot]! += charge;
     }

@@ -212,7 +212,7 @@ export class StepDriver {
       if (mayReturn && passedMs > shardLimits.handedOutWaitMsMax) {
         throw new ShardError(`TRYAGAIN ${unreadJobs}`);
       }
-      const mayRevive = copy.keyspace.expiryOwed && passedMs <= behindMs;
+      const mayRevive = copy.keyspace.expiry.isOwed && passedMs <= behindMs;
       copy.fill();
       const isLast = copy.isEqual && !mayReturn && !mayRevive;
       if (isLast) copy.seal();

@@ -13,7 +13,7 @@ export class HeldBits {
 
   /** Preserves the blocks from `firstBlock` onward. Pass this object to replyPieces(). */
   constructor(keyspace: StreamedView, filter: BloomFilter, firstBlock: number) {
-    this.held = keyspace.holdTree(filter.tree, filter.seekBlock(firstBlock));
+    this.held = keyspace.streamedReads.holdTree(filter.tree, filter.seekBlock(firstBlock));
   }
 
   /** Yields `length` bytes of one layer, from byte `at` of a block. Calls must move forward. */

@@ -59,7 +59,7 @@ export class GeoSearch {
       const count = set.countBelow(end, false) - first;
       if (count <= 0) continue;
       set.at(first);
-      cells.push(keyspace.holdTree(set.tree, count));
+      cells.push(keyspace.streamedReads.holdTree(set.tree, count));
       candidates += count;
     }
     this.cells = cells;

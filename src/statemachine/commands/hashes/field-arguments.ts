@@ -150,7 +150,7 @@ export function expireField(
   const to = args.end(field);
   if (deadline <= nowMs) {
     items.delete(args.bytes, from, to);
-    keyspace.countPast('expiredMembers');
+    keyspace.expiry.countPast('expiredMembers');
     return 'deleted';
   }
   type.allowDeadlines(items);

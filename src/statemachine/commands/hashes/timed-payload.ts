@@ -35,7 +35,7 @@ export function replyTimed(
   const timed = new TimedStrings(hash, strings, firstMs, now);
   const head = Uint8Array.of(kind, ...dumpedTime(firstMs), ...dumpedLength(liveCount));
   tree.seekAt(0);
-  replyPayload(keyspace.holdTree(tree, count), tree.charge, head, timed, reply);
+  replyPayload(keyspace.streamedReads.holdTree(tree, count), tree.charge, head, timed, reply);
 }
 
 /** Extracts the deadline from each item, followed by the item's `strings`. */

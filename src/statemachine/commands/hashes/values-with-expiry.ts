@@ -148,7 +148,7 @@ function hsetex(context: ApplyContext, given: Args, reply: ReplySink): void {
       changed?.push(at);
       if (isPast) {
         hash.delete(args.bytes, args.start(at), args.end(at));
-        context.keyspace.countPast('expiredMembers');
+        context.keyspace.expiry.countPast('expiredMembers');
       } else if (keepsDeadlines) updateField(hash, args, at, ...value);
       else setField(hash, args, at, ...value, deadline);
     }

@@ -145,7 +145,7 @@ function streamed(
   const locations = mapped(copied, ({ at, rank }) => locationOf(copies.bytes, at, rank));
   if (end === 0) first = 0;
   document.tree.seekAt(first);
-  const held = keyspace.holdTree(document.tree, end - first);
+  const held = keyspace.streamedReads.holdTree(document.tree, end - first);
   reply.late(new TextReply(held, first, locations, layout, frame, allowance));
   return copies.length;
 }

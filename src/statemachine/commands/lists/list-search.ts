@@ -67,7 +67,7 @@ export function lpos(context: ReadContext, args: Args, reply: ReplySink): void {
   const isReversed = wanted.rank < 0;
   const compared = wanted.maxLength === 0 ? count : Math.min(count, wanted.maxLength);
   tree.seekAt(isReversed ? count - 1 : 0);
-  const held = context.keyspace.holdTree(tree, compared, isReversed);
+  const held = context.keyspace.streamedReads.holdTree(tree, compared, isReversed);
   const element = new Uint8Array(args.view(2));
   const { budget } = context.keyspace;
   const search = new ElementSearch(

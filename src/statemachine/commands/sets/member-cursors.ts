@@ -82,7 +82,9 @@ export type SortedItems = Pick<
 /** If `isHeld`, the result is a frozen view, so the set may change in the meantime. */
 export function itemsOf(keyspace: StreamedView, tree: ItemTree, isHeld: boolean): SortedItems {
   tree.seekAt(0);
-  return isHeld ? keyspace.holdTree(tree, Number.POSITIVE_INFINITY) : new PresentItems(tree);
+  return isHeld
+    ? keyspace.streamedReads.holdTree(tree, Number.POSITIVE_INFINITY)
+    : new PresentItems(tree);
 }
 
 /** Reads one of the merge's inputs, if it has no deadlines. */

@@ -60,7 +60,7 @@ export class Sorting {
     if (read.count > 0) {
       tree.seekAt(membersFrom + (isReversed ? count - 1 - read.from : read.from));
     }
-    this.held = context.keyspace.holdTree(tree, read.count, isReversed);
+    this.held = context.keyspace.streamedReads.holdTree(tree, read.count, isReversed);
     this.sorted = new SortedElements(this.held, read.count, strings, context, args, options);
     this.first = from - read.from;
     this.chosen = chosen;

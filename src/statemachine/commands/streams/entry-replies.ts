@@ -32,7 +32,7 @@ export function replyEntries(
   if (blocks.count === 0 || range.most === 0) return reply.array(0);
   const hold = () => {
     stream.tree.seekAt(range.isReversed ? blocks.from + blocks.count - 1 : blocks.from);
-    return keyspace.holdTree(stream.tree, blocks.count, range.isReversed);
+    return keyspace.streamedReads.holdTree(stream.tree, blocks.count, range.isReversed);
   };
   const isWhole = range.first === 0n && range.last >= stream.lastId;
   const counted = isWhole ? null : hold();
@@ -66,7 +66,10 @@ export function replyPicked(
     const blocks = entries.flatMap(({ block }) => (block < 0 ? [] : [block]));
     const first = blocks[0] ?? 0;
     tree.seekAt(from + first);
-    const held = keyspace.holdTree(tree, blocks.length === 0 ? 0 : blocks.at(-1)! - first + 1);
+    const held = keyspace.streamedReads.holdTree(
+      tree,
+      blocks.length === 0 ? 0 : blocks.at(-1)! - first + 1,
+    );
     sendStreamed(
       new PickedReply(held, entries, first),
       bytes > agreedLimits.streamedPieceBytes,

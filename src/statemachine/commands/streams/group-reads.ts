@@ -144,7 +144,7 @@ function replyPending(
   const names = new Map(owners.map(({ number, name }) => [number, name]));
   const hold = () => {
     tree.seekAt(items.from);
-    return context.keyspace.holdTree(tree, items.count);
+    return context.keyspace.streamedReads.holdTree(tree, items.count);
   };
   const wanted = { idAt: items.idAt, filter, count, names, nowMs };
   sendLong(new PendingReply(hold(), hold(), wanted), reply);

@@ -149,7 +149,7 @@ export function dumpStream(keyspace: StreamedView, stream: StreamItems, reply: R
   const blocks = stream.blocks(0n, ID_MAX);
   const head = Uint8Array.of(isNew ? Kind.released : Kind.counted, ...dumpedLength(blocks.count));
   tree.seekAt(blocks.from);
-  const held = keyspace.holdTree(tree, blocks.count);
+  const held = keyspace.streamedReads.holdTree(tree, blocks.count);
   replyPayload(held, tree.charge, head, new BlockNodes(), reply, joined(parts));
 }
 

@@ -145,7 +145,13 @@ function replyLookedUp(
     readBytes += found === null ? part.length : (found - before) / 8;
     return found;
   };
-  const late = new LookedUp(context.keyspace.holdValue(record), from, end, readPart, otherwise);
+  const late = new LookedUp(
+    context.keyspace.streamedReads.holdValue(record),
+    from,
+    end,
+    readPart,
+    otherwise,
+  );
   sendStreamed(late, end - from > agreedLimits.streamedPieceBytes, reply);
   context.keyspace.budget.visitedForReply(readBytes / comparedBytesPerStep);
 }

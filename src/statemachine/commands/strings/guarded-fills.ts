@@ -41,7 +41,7 @@ export function isUnchangedSince(
   const [, index, suffix = ''] = positionFormat.exec(args.text(at))!;
   if (suffix !== positionSuffixOf(context, args, key)) return false;
   const name = new ByteRange(args.bytes, args.start(key), args.end(key));
-  return context.keyspace.isUnchangedSince(Number(index), name, context.database);
+  return context.keyspace.versions.isUnchangedSince(Number(index), name, context.database);
 }
 
 /**
@@ -73,7 +73,7 @@ function guardHolds(context: ApplyContext, args: Args, at: number): boolean {
   if (!keyspace.slots.serves(args.bytes, start, end)) return false;
   const record = keyspace.find(args.bytes, start, end, database);
   if (record === ABSENT || !isString(context, record)) return false;
-  keyspace.touch(record);
+  keyspace.uses.touch(record);
   return valueIs(context, record, args, at + 1);
 }
 

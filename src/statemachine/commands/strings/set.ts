@@ -81,7 +81,7 @@ export function setExpiring(
   const { keyspace, nowMs } = context;
   const expired = dueMs <= nowMs;
   if (expired) {
-    keyspace.countPast('expired');
+    keyspace.expiry.countPast('expired');
     const record = context.peek(args, key);
     if (record === ABSENT) {
       invalidateAbsent(context, args, key);
@@ -148,7 +148,7 @@ function applySet(context: ApplyContext, args: Args, reply: ReplySink): void {
   else if (options.xx) invalidateAbsent(context, args, 1);
   else if (options.positionAt !== 0 && record === ABSENT) {
     const { keyspace, database } = context;
-    keyspace.misses?.fillRefused(keyspace.hashOf(args, 1, database));
+    keyspace.uses.misses?.fillRefused(keyspace.uses.hashOf(args, 1, database));
   } else if (options.retain && context.keyspace.isMarkedReloadable(record)) {
     context.keyspace.retain(record);
     context.notify('g', 'retain', args, 1);
@@ -187,7 +187,7 @@ function storeSet(context: ApplyContext, args: Args, options: StringOptions, rec
   }
   if (options.positionAt !== 0 && record === ABSENT) keyspace.listener?.filled?.();
   const stored = options.noEvict ? context.peek(args, 1) : ABSENT;
-  if (stored !== ABSENT) keyspace.protectUntilDue(stored);
+  if (stored !== ABSENT) keyspace.protections.protectUntilDue(stored);
 }
 
 function setWithTtl(opcode: number, name: string, unit: ExpireUnit, word: string): WriteSpec {

@@ -40,7 +40,7 @@ function encodingOf(keyspace: KeyspaceView, record: number): 'int' | 'embstr' | 
 
 function dump(keyspace: StreamedView, record: number, reply: ReplySink): void {
   if (keyspace.valueLength(record) > agreedLimits.streamedPieceBytes) {
-    return sendLong(new DumpReply(keyspace.holdValue(record)), reply);
+    return sendLong(new DumpReply(keyspace.streamedReads.holdValue(record)), reply);
   }
   const payload = dumpString(copyValue(keyspace, record));
   reply.bulk(payload, 0, payload.length);

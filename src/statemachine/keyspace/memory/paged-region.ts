@@ -343,10 +343,10 @@ export class PagedRegion {
   }
 
   /**
-   * Does one step of Keyspace.returnMemory(): it moves one page out of an arena, or drops the arena
-   * once it is empty. Returns false if there is nothing to do. `free` is only used for arenas of
-   * large values. With values of mixed sizes, arenas for one size are constantly dropped and others
-   * allocated, and each would otherwise cost a full collection.
+   * Does one step of LocalMemory.returnSurplus(): it moves one page out of an arena, or drops the
+   * arena once it is empty. Returns false if there is nothing to do. `free` is only used for arenas
+   * of large values. With values of mixed sizes, arenas for one size are constantly dropped and
+   * others allocated, and each would otherwise cost a full collection.
    */
   returnMemory(free?: FreeArena): boolean {
     for (const pool of this.pools) {

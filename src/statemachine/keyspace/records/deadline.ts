@@ -7,7 +7,7 @@
  *    999.75   imposed by `default-ttl` or `max-ttl`, because the client gave no deadline
  *
  * All three expire at 1000, because the log's time is a whole number. When the wall clock turns out
- * to have been wrong (Keyspace.correctWall), wall-clock deadlines move, while TTLs keep their
+ * to have been wrong (ExpirySchedule.correctWall), wall-clock deadlines move, while TTLs keep their
  * length. An imposed deadline is removed when its key becomes protected.
  */
 import { Level } from '../../../levels.js';

@@ -41,7 +41,7 @@ function staysIn(capacity: number, needed: number): boolean {
 export class Entries {
   constructor(
     private readonly state: KeyspaceState,
-    private readonly listener: KeyListener | null,
+    readonly listener: KeyListener | null,
     private readonly shared: SharedPrefixes,
     private readonly slots: ServedSlots,
     private readonly history: RemovalHistory,

@@ -21,6 +21,7 @@ import { RecencyQueue } from '../orders/recency-queue.js';
 import { ThrashDuel } from '../orders/thrash-duel.js';
 import { Databases, type Measure } from '../records/databases.js';
 import { HashIndex } from '../records/hash-index.js';
+import { hashKey } from '../records/key-hash.js';
 import { RECORD_BYTES } from '../records/record-pages.js';
 import {
   ABSENT,
@@ -227,6 +228,27 @@ export class KeyspaceState {
       this.header,
     );
     return this.undo;
+  }
+
+  /** The number of modifications modulo 2^32, which is also the newest key version. */
+  get changes(): number {
+    return this.header.ints[Int.changes]! >>> 0;
+  }
+
+  /** Returns a key's hash in the database with this internal number. */
+  hashIn(bytes: Uint8Array, start: number, end: number, internal: number): number {
+    return hashKey(bytes, start, end, this.databases.seed(internal));
+  }
+
+  /** Returns true if the record holds a key, which may have expired or belong to another shard. */
+  isStored(record: number): boolean {
+    return this.records.isHeld(record) && !this.flushed.has(record);
+  }
+
+  /** Starts a sweep, in which the next entries requeue every key under the current settings. */
+  startSweep(): void {
+    const { ints } = this.header;
+    ints[Int.sweepAt] = ints[Int.recordLimit] === 0 ? -1 : 0;
   }
 
   countIn(database: number, measure: Measure): number {

@@ -57,7 +57,7 @@ export class StreamedReads {
   constructor(private readonly state: ReadState) {}
 
   /** Holds the key's current value for a reader. Call release() on the result. */
-  value(record: number): HeldValue {
+  holdValue(record: number): HeldValue {
     let held = this.values.get(record);
     if (held === undefined) {
       held = new HeldValue(this.state, record, () => this.forgetValue(record));
@@ -73,7 +73,11 @@ export class StreamedReads {
     this.updateActive();
   }
 
-  tree(tree: ItemTree, count: number, isReversed: boolean): HeldTree {
+  /**
+   * Keeps `count` items of an open tree readable as they are now, starting at the current item and
+   * going backward if `isReversed` is true. Call close() on the result.
+   */
+  holdTree(tree: ItemTree, count: number, isReversed = false): HeldTree {
     const onClose = (closed: HeldTree) => {
       this.trees.delete(closed);
       endWatch();

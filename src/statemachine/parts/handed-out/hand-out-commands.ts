@@ -185,7 +185,7 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   context.answerBytes = Number.POSITIVE_INFINITY;
   // All members must protect the same keys, whichever release they run.
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
-  for (const key of keys) keyspace.protectWaitedFor(command.view(key));
+  for (const key of keys) keyspace.protections.protectWaitedFor(command.view(key));
   return isNil(recorder.answer) ? null : recorder.answer;
 }
 
@@ -255,7 +255,7 @@ function putBack(context: ApplyContext, handed: Handed): void {
     if (recorder.answer.startsWith('-WRONGTYPE ')) continue;
     const record = context.peek(args, 1);
     if (isNew && due !== 0 && record !== ABSENT) context.keyspace.setDue(record, due);
-    if (name !== key) context.keyspace.protectWaitedFor(args.view(1));
+    if (name !== key) context.keyspace.protections.protectWaitedFor(args.view(1));
     listenerOf(context)?.returned?.(name, database, count);
     break;
   }

@@ -86,8 +86,8 @@ function protectCopy(context: ApplyContext, args: Args, key: number, marks: read
   if (!isKept && !isBlessed && keyspace.stats.blessedKeys === 0) return;
   const record = keyspace.find(args.bytes, args.start(key), args.end(key), database);
   if (record === ABSENT) return;
-  if (isKept) keyspace.protectKey(record);
-  if (keyspace.setBlessed(record, isBlessed))
+  if (isKept) keyspace.protections.protectKey(record);
+  if (keyspace.protections.setBlessed(record, isBlessed))
     context.notify('g', isBlessed ? 'bless' : 'unbless', args, key);
 }
 

@@ -23,7 +23,7 @@ export class LinkState {
 
   constructor(
     private readonly settings: SharedSettingsMap,
-    private readonly keyspace: Pick<Keyspace, 'level' | 'shared' | 'exemptProtectedKeys'>,
+    private readonly keyspace: Pick<Keyspace, 'level' | 'shared' | 'protections'>,
   ) {
     this.readHomes();
   }
@@ -40,7 +40,7 @@ export class LinkState {
     const copied = this.homes.elsewhere.length;
     this.readHomes();
     // If we no longer copy some prefix, its keys are now our own.
-    if (this.homes.elsewhere.length < copied) this.keyspace.exemptProtectedKeys();
+    if (this.homes.elsewhere.length < copied) this.keyspace.protections.exemptProtectedKeys();
   }
 
   /**

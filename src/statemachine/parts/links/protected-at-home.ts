@@ -44,7 +44,7 @@ export function keepAsLastHome(
       .filter(isPrefixText)
       .filter((text) => text !== '' && text.startsWith(prefix));
   for (const name of under(names).slice(-agreedLimits.waitedNamesMax)) {
-    keyspace.protectWaitedFor(decodePrefix(name));
+    keyspace.protections.protectWaitedFor(decodePrefix(name));
   }
   // Skip the prefixes that this cluster's `keep-prefixes` already covers.
   const added = under(prefixes).filter((text) => {
@@ -59,5 +59,5 @@ export function keepAsLastHome(
     ownPrefixes.length + added.length > agreedLimits.keepPrefixesMax && prefix !== '';
   const text = [...ownPrefixes, ...(isTooMany ? [prefix] : added)].join(' ');
   links.set(setting, text);
-  keyspace.protectPrefixes(text);
+  keyspace.protections.protectPrefixes(text);
 }

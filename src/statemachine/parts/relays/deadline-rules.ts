@@ -1,13 +1,14 @@
 /** The changes to the relayed prefixes' deadlines that several commands share. */
 import { slotOfPrefix } from '../../bytes/hash-slot.js';
-import type { KeyProtection, StreamedView } from '../../keyspace/keyspace-view.js';
+import type { KeyspaceControls, StreamedView } from '../../keyspace/keyspace-view.js';
 import {
   isTentative,
   type Pairing,
   type RelayDeadline,
 } from '../../keyspace/state/relay-deadlines.js';
 
-type RelayedKeyspace = Pick<StreamedView, 'relayed' | 'nowMs'> & Pick<KeyProtection, 'setRelayed'>;
+type RelayedKeyspace = Pick<StreamedView, 'relayed' | 'nowMs'> &
+  Pick<KeyspaceControls, 'protections'>;
 
 /** A deadline that travels with migrating slots. Its times are already in the target's log time. */
 export type MovedDeadline = Pick<RelayDeadline, 'database' | 'prefix' | 'untilMs' | 'pairing'>;
@@ -26,7 +27,7 @@ export function unproven({
 export function putDeadline(keyspace: RelayedKeyspace, deadline: RelayDeadline): void {
   const { relayed } = keyspace;
   const old = relayed.find(deadline.database, deadline.prefix);
-  keyspace.setRelayed(
+  keyspace.protections.setRelayed(
     old === undefined
       ? [...relayed.all, deadline]
       : relayed.all.map((each) => (each === old ? deadline : each)),

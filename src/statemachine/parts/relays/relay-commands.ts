@@ -198,7 +198,7 @@ function retire({ keyspace, database, nowMs }: ApplyContext, args: Args, reply: 
   if (old === undefined) return reply.integer(0);
   if (hasRelay(old, nowMs)) return reply.error(`${relayErrors.stillRunning} for this prefix`);
   if (args.is(3, 'BEGIN')) putDeadline(keyspace, unproven(old));
-  else keyspace.setRelayed(keyspace.relayed.all.filter((each) => each !== old));
+  else keyspace.protections.setRelayed(keyspace.relayed.all.filter((each) => each !== old));
   reply.integer(1);
 }
 
@@ -299,7 +299,9 @@ export const relayLapseSpec: WriteSpec = {
     },
     noCheck,
     ({ keyspace, nowMs }, _args, reply) => {
-      keyspace.setRelayed(keyspace.relayed.all.filter((each) => !hasLapsed(each, nowMs)));
+      keyspace.protections.setRelayed(
+        keyspace.relayed.all.filter((each) => !hasLapsed(each, nowMs)),
+      );
       reply.ok();
     },
   ),

@@ -152,10 +152,10 @@ export class MovedKeys {
     const { keyspace } = this;
     if (!this.mayEvict) return 0;
     // A `volatile-` policy only evicts keys with a TTL, so tell the target that this key has one.
-    if (keyspace.isEvictable(record))
+    if (keyspace.eviction.mayEvict(record))
       return keyspace.eviction.scope === 'volatile' ? KeyMark.due : 0;
     // The target applies `keep-prefixes` and the policy itself, so only other reasons need a mark.
-    const reason = keyspace.protection(record);
+    const reason = keyspace.protections.reasonOf(record);
     return reason === Protection.waitedFor || reason === Protection.byValue ? KeyMark.kept : 0;
   }
 
@@ -222,7 +222,7 @@ export class MovedKeys {
 
   /** If this changes, a value sent in pieces must be opened again, as for openingMarks(). */
   blessedBit(record: number): number {
-    return this.keyspace.isBlessed(record) ? BLESSED_KIND : 0;
+    return this.keyspace.protections.isBlessed(record) ? BLESSED_KIND : 0;
   }
 
   private facts(record: number): void {
@@ -230,8 +230,8 @@ export class MovedKeys {
     const deadline = keyspace.deadline(record);
     this.bytes[this.length++] =
       (deadline === 0 ? 0 : KeyMark.due) |
-      (keyspace.protection(record) === Protection.waitedFor ? KeyMark.kept : 0) |
-      (keyspace.protection(record) === Protection.untilDue ? untilDueMarks : 0) |
+      (keyspace.protections.reasonOf(record) === Protection.waitedFor ? KeyMark.kept : 0) |
+      (keyspace.protections.reasonOf(record) === Protection.untilDue ? untilDueMarks : 0) |
       (keyspace.isEdited(record) ? KeyMark.edited : 0) |
       (keyspace.level < Level.evictingMoves ? 0 : this.evictionMarks(record));
     if (deadline !== 0) {
@@ -245,11 +245,11 @@ export class MovedKeys {
 
   private evictionMarks(record: number): number {
     const { keyspace } = this;
-    const uses = keyspace.useCount(record);
+    const uses = keyspace.uses.countOf(record);
     return (
-      (keyspace.isEvictable(record) ? KeyMark.evictable : 0) |
+      (keyspace.eviction.mayEvict(record) ? KeyMark.evictable : 0) |
       (uses === null ? 0 : KeyMark.counted | (uses << USES_SHIFT)) |
-      (keyspace.isProven(record) ? KeyMark.proven : 0)
+      (keyspace.uses.isProven(record) ? KeyMark.proven : 0)
     );
   }
 

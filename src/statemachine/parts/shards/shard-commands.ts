@@ -58,7 +58,7 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
   // so that one shard's ETags don't match in another.
   const random = state.isRestored ? args.text(2) : state.id;
   // Seven hexadecimal digits are 28 bits, so four times their value is below 2^30.
-  if (!mayHaveKeys) shards.keyspace.skipVersions(Number.parseInt(random.slice(0, 7), 16) * 4);
+  if (!mayHaveKeys) shards.keyspace.versions.skip(Number.parseInt(random.slice(0, 7), 16) * 4);
   shards.use(state);
   return Answer.ok;
 }
@@ -94,7 +94,8 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   takeDeadlines(shards.keyspace, (details as { deadlines?: MovedDeadline[] }).deadlines ?? []);
   for (const [index, text] of JSON.parse(args.text(3)) as [string, string][])
     indexes.replace(index, '', text);
-  for (let key = 4; key < args.count; key++) shards.keyspace.protectWaitedFor(args.view(key));
+  for (let key = 4; key < args.count; key++)
+    shards.keyspace.protections.protectWaitedFor(args.view(key));
   return answer;
 }
 
@@ -112,7 +113,7 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   const mayEvict = next.taking[head.from]!.protection !== undefined;
   const lacksMemory = head.charge > keyspace.capacity.freeMemoryBytes;
   const isFull = mayEvict
-    ? lacksMemory && !keyspace.canEvict()
+    ? lacksMemory && !keyspace.limits.canEvict()
     : lacksMemory || (maxmemory > 0 && usedBytes + head.charge > maxmemory);
   // Update the state last, because hitting a capacity limit may interrupt the batch and undo its
   // keys.

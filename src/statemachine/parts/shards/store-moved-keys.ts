@@ -41,7 +41,9 @@ export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array, mayEvict =
   const { maxmemory, maxkeys, protectedBytes, protectedKeys, usedBytes, size } = keyspace;
   const fits = (charge: number, keys: number) =>
     (maxmemory === 0 || charge <= maxmemory) && (maxkeys === 0 || keys <= maxkeys);
-  return keyspace.canMakeRoom() ? fits(protectedBytes, protectedKeys) : fits(usedBytes, size);
+  return keyspace.limits.canMakeRoom()
+    ? fits(protectedBytes, protectedKeys)
+    : fits(usedBytes, size);
 }
 
 class BatchReader {
@@ -153,7 +155,7 @@ class BatchReader {
       this.value.set(handleOf(items), 0, HANDLE_BYTES);
     }
     const record = this.keyspace.put(this.key, this.value, 0, this.database, type);
-    this.keyspace.setBlessed(record, this.isBlessed);
+    this.keyspace.protections.setBlessed(record, this.isBlessed);
     return record;
   }
 
@@ -240,12 +242,17 @@ class BatchReader {
 
   /** Gives the key the protection, edited flag and use count that its marks describe. */
   private mark(record: number): void {
-    this.keyspace.setBlessed(record, this.isBlessed);
-    if ((this.marks & untilDueMarks) === untilDueMarks) this.keyspace.protectUntilDue(record);
-    else if (this.marks & KeyMark.kept) this.keyspace.protectKey(record);
+    this.keyspace.protections.setBlessed(record, this.isBlessed);
+    if ((this.marks & untilDueMarks) === untilDueMarks)
+      this.keyspace.protections.protectUntilDue(record);
+    else if (this.marks & KeyMark.kept) this.keyspace.protections.protectKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
     if (this.marks & KeyMark.counted && this.keyspace.level >= Level.evictingMoves) {
-      this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);
+      this.keyspace.uses.setUses(
+        record,
+        this.marks >>> USES_SHIFT,
+        (this.marks & KeyMark.proven) !== 0,
+      );
     }
   }
 

@@ -27,7 +27,8 @@ export const keepSpec: WriteSpec = {
     },
     noCheck,
     ({ keyspace }, args, reply) => {
-      for (let key = 1; key < args.count; key++) keyspace.protectWaitedFor(args.view(key));
+      for (let key = 1; key < args.count; key++)
+        keyspace.protections.protectWaitedFor(args.view(key));
       reply.ok();
     },
   ),

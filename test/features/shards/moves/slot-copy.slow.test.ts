@@ -32,7 +32,7 @@ class Pair {
 
   constructor(private readonly shiftMs = 0) {
     this.target.nowMs += shiftMs;
-    this.target.machine.keyspace.correctWall(-shiftMs);
+    this.target.machine.keyspace.expiry.correctWall(-shiftMs);
   }
 
   begin(): void {
@@ -86,7 +86,10 @@ function contentOf(machine: CommandMachine): Record<string, string> {
     const [key, database] = [Buffer.from(name).toString('latin1'), keyspace.databaseOf(record)];
     const replies = ['PEXPIRETIME', 'DUMP'].map((read) => machine.runIn(database, read, key));
     const digest = hash('md5', replies.join());
-    const protection = [keyspace.protection(record), keyspace.isBlessed(record)];
+    const protection = [
+      keyspace.protections.reasonOf(record),
+      keyspace.protections.isBlessed(record),
+    ];
     found[`${database} ${key}`] = `${keyspace.charge(record)} ${protection} ${digest}`;
   }
   return found;

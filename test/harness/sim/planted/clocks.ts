@@ -4,7 +4,7 @@ import { WallCorrection } from '../../../../src/node/consensus/wall-correction.j
 import { ClockStarter } from '../../../../src/node/time/clock-starter.js';
 import { LogClock } from '../../../../src/node/time/log-clock.js';
 import { WallClocks } from '../../../../src/node/time/wall-clocks.js';
-import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
+import { ExpirySchedule } from '../../../../src/statemachine/keyspace/expiry-schedule.js';
 import { SimClock } from '../sim-clock.js';
 import { type Inside, type Plant, replace } from './plant.js';
 
@@ -22,7 +22,7 @@ export const clockBugs = {
       },
   ),
   'a correction moves no deadline': replace(
-    Keyspace,
+    ExpirySchedule,
     'correctWall',
     () =>
       function (this: Inside, aheadMs: number) {

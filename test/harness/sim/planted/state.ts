@@ -53,7 +53,7 @@ const evictionByLocalReads = replace(
   (find: Inside) =>
     function (this: Inside, args: Inside, index: number) {
       const slot = find.call(this, args, index);
-      if (slot >= 0) this.keyspace.touch(slot);
+      if (slot >= 0) this.keyspace.uses.touch(slot);
       return slot;
     },
 );

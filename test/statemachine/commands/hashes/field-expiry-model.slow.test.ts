@@ -134,11 +134,11 @@ it.each(
   for (let step = 0; step < byTier({ usual: 8000, full: 50_000 }); step++) model.step();
   const { machine, keys } = model;
   const { keyspace } = machine.machine;
-  while (keyspace.expiryOwed) machine.run('DBSIZE');
+  while (keyspace.expiry.isOwed) machine.run('DBSIZE');
   const hasTimes = [...keys.values()].some((fields) =>
     [...fields.values()].some(({ dueMs }) => dueMs !== never),
   );
-  expect(keyspace.nextDueMs() > 0).toBe(hasTimes);
+  expect(keyspace.expiry.nextDueMs() > 0).toBe(hasTimes);
   expect(blocksWithout(machine, keys.keys())).toBe(0);
-  expect(keyspace.nextDueMs()).toBe(0);
+  expect(keyspace.expiry.nextDueMs()).toBe(0);
 });

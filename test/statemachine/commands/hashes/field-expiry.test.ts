@@ -161,7 +161,7 @@ describe.each(sizes)('in %s', (_name, others) => {
     expect(machine.say('HMGET h a b c')).toBe('nil nil 3');
     expect(machine.say('HLEN h')).toBe(String(1 + others));
     expect(machine.say('HPTTL h FIELDS 2 a c')).toBe('-2 -1');
-    expect(machine.machine.keyspace.nextDueMs()).toBe(0);
+    expect(machine.machine.keyspace.expiry.nextDueMs()).toBe(0);
   });
 
   it('expired fields are hidden until they are removed, a few with each entry', () => {
@@ -173,7 +173,7 @@ describe.each(sizes)('in %s', (_name, others) => {
     const live = ['b', 'c', ...Array.from({ length: others }, (_, at) => `other:${at}`)].sort();
     restoreLimits = useLimits({ expirePerEntryMax: 10 });
     machine.pass(5);
-    expect(machine.machine.keyspace.expiryOwed).toBe(true);
+    expect(machine.machine.keyspace.expiry.isOwed).toBe(true);
     expect(stringsOf(machine.run('HKEYS', 'h')).sort()).toEqual(live);
     expect(machine.say('HLEN h')).toBe(String(live.length));
     expect(stringsOf(machine.run('HRANDFIELD', 'h', '5000')).sort()).toEqual(live);
@@ -193,7 +193,7 @@ describe.each(sizes)('in %s', (_name, others) => {
       expect(stringsOf(machine.run('HKEYS', key)).sort()).toEqual(live);
     }
     while (machine.machine.keyspace.workOwed) machine.pulse();
-    expect(machine.machine.keyspace.nextDueMs()).toBe(0);
+    expect(machine.machine.keyspace.expiry.nextDueMs()).toBe(0);
     expect(stringsOf(machine.run('HKEYS', 'h')).sort()).toEqual(live);
   });
 });
@@ -298,7 +298,7 @@ it('absolute times follow the wall clock, and relative ones the log', () => {
     expect(machine.say(`HPTTL ${key} FIELDS 2 a b`)).toBe('60000 10000');
     expect(machine.say(`HPEXPIRETIME ${key} FIELDS 1 b`)).toBe(String(startMs + 60_000));
   }
-  expect(machine.machine.keyspace.nextDueMs()).toBeLessThanOrEqual(startMs + 10_000);
+  expect(machine.machine.keyspace.expiry.nextDueMs()).toBeLessThanOrEqual(startMs + 10_000);
   machine.pass(9999);
   expect(machine.say('HKEYS copy')).toBe('b a c');
   machine.pass(1);

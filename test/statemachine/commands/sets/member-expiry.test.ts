@@ -149,7 +149,7 @@ describe('random commands hide expired members, however late they are removed', 
     const { machine, keys } = model;
     expect(digestOf(restored(machine))).toBe(digestOf(machine));
     expect(blocksWithout(machine, [...keys.keys(), 'copy'])).toBe(0);
-    expect(machine.machine.keyspace.nextDueMs()).toBe(0);
+    expect(machine.machine.keyspace.expiry.nextDueMs()).toBe(0);
   });
 });
 

@@ -46,7 +46,7 @@ function each(
 function sizesOf(machine: CommandMachine) {
   const { keyspace } = machine.machine;
   settle(machine);
-  while (keyspace.returnMemory());
+  while (keyspace.memory.returnSurplus());
   return { snapshot: machine.state().length, memory: keyspace.stats.allocatedBytes };
 }
 

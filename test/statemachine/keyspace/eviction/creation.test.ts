@@ -23,7 +23,13 @@ function start(policy: string, level = 12) {
   };
   addPages(600);
   commands.nowMs += 2000;
-  return { commands, keyspace, run, addPages, uses: () => keyspace.useCount(find(keyspace, 'k')) };
+  return {
+    commands,
+    keyspace,
+    run,
+    addPages,
+    uses: () => keyspace.uses.countOf(find(keyspace, 'k')),
+  };
 }
 
 describe.each(['allkeys-tlru', 'volatile-tlru'])('under %s', (policy) => {
@@ -101,7 +107,7 @@ it.each(['GET', 'HGETALL', 'TOUCH', 'EXISTS', 'TYPE', 'TTL'])(
 
       for (let page = 0; page < 50; page++) run(`${name} page${page}`);
       addPages(40);
-      expect(keyspace.evictionPreview.probationShare > 0.1).toBe(isReported || level === 11);
+      expect(keyspace.limits.evictionPreview.probationShare > 0.1).toBe(isReported || level === 11);
     }
   },
 );

@@ -144,12 +144,12 @@ describe.each(policies)('%s never evicts', (policy) => {
     const { keyspace } = machine.machine;
     expect([keyspace.stats.evicted, keyspace.size, has(machine, 'c')]).toEqual([2, kept + 1, true]);
     machine.run('set', `q${kept}`, 'x');
-    expect(keyspace.canMakeRoom()).toBe(false);
+    expect(keyspace.limits.canMakeRoom()).toBe(false);
     const script = "return redis.call('set', 'd', 'x')";
     expect(machine.run('eval', script, '0')).toMatch(/^-OOM .*never evicted/);
     expect(machine.once(machine.openSession(), 1, 'set', 'd', 'x')).toMatch(oom);
     machine.run('del', 'q0');
-    expect(keyspace.canMakeRoom()).toBe(true);
+    expect(keyspace.limits.canMakeRoom()).toBe(true);
   });
 });
 
@@ -180,7 +180,7 @@ it('under random writes no kept key is evicted, and memory stays bounded', () =>
       const [what, size] = [next(100), 1 + next(next(20) === 0 ? 3000 : 100)];
       const ttl = next(3) === 0 ? [] : ['ex', String(1 + next(100))];
       // The leader checks this before it logs a write.
-      const mayGrow = keyspace.canMakeRoom();
+      const mayGrow = keyspace.limits.canMakeRoom();
       if (what < 50 && mayGrow) machine.run('set', name, 'x'.repeat(size), ...ttl);
       else if (what < 70 && mayGrow) machine.run('rpush', `l${name}`, 'x'.repeat(size));
       else if (what < 75) machine.run('del', name, `l${name}`);
@@ -203,7 +203,7 @@ it('under random writes no kept key is evicted, and memory stays bounded', () =>
     expect(wrong).toEqual([]);
     const counted = { keys: 0, bytes: 0 };
     for (let slot = 0; slot < keyspace.recordLimit; slot++) {
-      if (keyspace.protection(slot) === 0) continue;
+      if (keyspace.protections.reasonOf(slot) === 0) continue;
       counted.keys++;
       counted.bytes += keyspace.charge(slot);
     }

@@ -121,7 +121,7 @@ describe.each([
   it('other writes and snapshots may come while evictions are owed', () => {
     const machine = full(policy, level);
     // The versions of keys wrap at 2^32, and are negative as words.
-    for (let skip = 0; skip < 3; skip++) machine.machine.keyspace.skipVersions();
+    for (let skip = 0; skip < 3; skip++) machine.machine.keyspace.versions.skip();
     slowly();
     machine.run('set', 'large', share(50));
     const machines = [machine];

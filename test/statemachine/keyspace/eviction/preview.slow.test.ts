@@ -34,7 +34,7 @@ function filled(seed: number, policy: PolicyName, limit: Limit): Keyspace {
     const name = `k${next(keys)}`;
     const held = find(keyspace, name);
     const dueMs = next(9) === 0 ? 0 : (1 + next(3)) * FAR;
-    if (held >= 0 && next(3) > 0) keyspace.touch(held);
+    if (held >= 0 && next(3) > 0) keyspace.uses.touch(held);
     else put(keyspace, name, new Uint8Array(4 + next(next(9) === 0 ? 900 : 200)), dueMs);
   }
   return keyspace;
@@ -66,7 +66,7 @@ const newNames = Array.from({ length: 1000 }, (_, at) => `n${at + 100}`).filter(
 });
 
 function leaving(keyspace: Keyspace): PreviewedKey[] {
-  return keyspace.evictionPreview
+  return keyspace.limits.evictionPreview
     .next(inspectionLimits.previewKeysMax)
     .filter(({ leaves }) => leaves)
     .map((key) => {
@@ -88,7 +88,7 @@ describe.each(byTier({ quick: 1 }, cases))('under %s with %s', (policy, limit) =
       const keyspace = filled(seed, policy, limit);
       const held = limit === 'maxkeys' ? keyspace.size : keyspace.usedBytes;
       configure(keyspace, policy, limit, Math.ceil((held * tenths) / 10));
-      const rows = keyspace.evictionPreview.next(inspectionLimits.previewKeysMax);
+      const rows = keyspace.limits.evictionPreview.next(inspectionLimits.previewKeysMax);
       const predicted = leaving(keyspace).map(({ name }) => name);
       const evicted = listen(keyspace);
       while (keyspace.workOwed) keyspace.advance(0);
@@ -126,8 +126,8 @@ describe('the preview', () => {
   it('changes nothing, and gives a reason for each key', () => {
     const keyspace = filled(3, 'allkeys-tlru', 'maxkeys');
     const before = snapshot(keyspace);
-    const rows = keyspace.evictionPreview.next(inspectionLimits.previewKeysMax);
-    keyspace.evictionPreview.queues();
+    const rows = keyspace.limits.evictionPreview.next(inspectionLimits.previewKeysMax);
+    keyspace.limits.evictionPreview.queues();
     expect(Buffer.concat(snapshot(keyspace)).equals(Buffer.concat(before))).toBe(true);
     for (const { leaves, why, uses } of rows) {
       if (why === 'unproven') expect([leaves, uses! < 2]).toEqual([true, true]);
@@ -138,9 +138,9 @@ describe('the preview', () => {
   it('counts the keys that stay if there are many', () => {
     const keyspace = new Keyspace();
     configure(keyspace, 'allkeys-tlru', 'maxkeys', 1000);
-    for (let at = 0; at < 1000; at++) keyspace.touch(put(keyspace, `k${at}`));
-    for (let at = 0; at < 1000; at++) keyspace.touch(find(keyspace, `k${at}`));
-    const rows = keyspace.evictionPreview.next(5);
+    for (let at = 0; at < 1000; at++) keyspace.uses.touch(put(keyspace, `k${at}`));
+    for (let at = 0; at < 1000; at++) keyspace.uses.touch(find(keyspace, `k${at}`));
+    const rows = keyspace.limits.evictionPreview.next(5);
     expect(rows.map(({ leaves, why }) => [leaves, why])).toEqual([
       [false, 'proven'],
       [false, 'proven'],
@@ -154,18 +154,18 @@ describe('the preview', () => {
   it('is empty if no key can be evicted', () => {
     const keyspace = new Keyspace();
     put(keyspace, 'a');
-    expect(keyspace.evictionPreview.next(9)).toEqual([]);
+    expect(keyspace.limits.evictionPreview.next(9)).toEqual([]);
     configure(keyspace, 'noeviction', 'maxkeys', 1);
-    expect(keyspace.evictionPreview.next(9)).toEqual([]);
+    expect(keyspace.limits.evictionPreview.next(9)).toEqual([]);
   });
 
   it('reports the uses of the keys in each queue, also for many keys', () => {
     const keyspace = new Keyspace();
     for (let at = 0; at < 10_000; at++) {
       const slot = put(keyspace, `k${at}`, new Uint8Array(100));
-      if (at % 4 === 0) keyspace.touch(slot);
+      if (at % 4 === 0) keyspace.uses.touch(slot);
     }
-    const { probation, main } = keyspace.evictionPreview.queues();
+    const { probation, main } = keyspace.limits.evictionPreview.queues();
     expect(probation.keys + main.keys).toBe(10_000);
     expect(probation.bytes / keyspace.usedBytes).toBeCloseTo(probation.keys / 10_000, 2);
     const [none, once] = probation.uses as [number, number];

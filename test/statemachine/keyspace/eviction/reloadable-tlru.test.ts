@@ -158,7 +158,7 @@ it('a change of evict-prefixes takes effect before its sweep has ended', () => {
   const { keyspace } = commands.machine;
   setAll(commands, [...names('old', count), ...names('new', count)]);
   configure(commands, { 'evict-prefixes': 'new' });
-  expect([keyspace.isSweeping, keyspace.canMakeRoom()]).toEqual([true, true]);
+  expect([keyspace.protections.isSweeping, keyspace.limits.canMakeRoom()]).toEqual([true, true]);
   run(commands, 'SET session v');
   expect(evictAll(commands)).toBe(count + 1);
   expect(commands.run('EXISTS', ...names('old', count))).toBe(`:${count}\r\n`);
@@ -190,14 +190,14 @@ it('is full once the other keys have reached the limit, even if a fill is still 
   const { keyspace } = commands.machine;
   setAll(commands, ['a', 'b']);
   fill(commands, 'row');
-  expect(keyspace.canMakeRoom()).toBe(true);
+  expect(keyspace.limits.canMakeRoom()).toBe(true);
   commands.exec(
     transactionOf([
       ['SET', 'c', 'v'],
       ['SET', 'row2', 'v', 'RELOADABLE'],
     ]),
   );
-  expect([keyspace.size, keyspace.canMakeRoom()]).toEqual([4, false]);
+  expect([keyspace.size, keyspace.limits.canMakeRoom()]).toEqual([4, false]);
   expect(commands.once(commands.openSession(), 1, 'SET', 'd', 'v')).toMatch(
     /^-OOM command not allowed when used memory > 'maxmemory'\. .*evict-prefixes.*allkeys-tlru/,
   );

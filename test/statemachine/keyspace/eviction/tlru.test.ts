@@ -36,7 +36,7 @@ function thrashNames(count: number): string[] {
 }
 
 function touch(keyspace: Keyspace, name: string, times = 1): void {
-  for (let at = 0; at < times; at++) keyspace.touch(find(keyspace, name));
+  for (let at = 0; at < times; at++) keyspace.uses.touch(find(keyspace, name));
 }
 
 function present(keyspace: Keyspace, keys: readonly string[]): string[] {
@@ -88,11 +88,11 @@ describe('TLRU', () => {
     const keys = names(4);
     for (const name of keys) put(keyspace, name);
     const slot = find(keyspace, keys[0]!);
-    expect(keyspace.wantsTouch(slot)).toBe(true);
+    expect(keyspace.uses.wantsTouch(slot)).toBe(true);
     touch(keyspace, keys[0]!, 2);
-    expect(keyspace.wantsTouch(slot)).toBe(true);
+    expect(keyspace.uses.wantsTouch(slot)).toBe(true);
     put(keyspace, keys[0]!, 'w');
-    expect(keyspace.wantsTouch(slot)).toBe(false);
+    expect(keyspace.uses.wantsTouch(slot)).toBe(false);
     put(keyspace, keys[1]!, 'w');
     // keys[1] is still older than keys[2], and one use is not enough to leave probation.
     put(keyspace, 'extra');
@@ -106,11 +106,11 @@ describe('TLRU', () => {
     for (let at = 1; at < 9; at++) put(keyspace, keys[at]!, new Uint8Array(5000));
     put(keyspace, keys[9]!, new Uint8Array(1));
     const slot = find(keyspace, keys[9]!);
-    keyspace.touch(slot);
-    expect(keyspace.wantsTouch(slot)).toBe(false);
+    keyspace.uses.touch(slot);
+    expect(keyspace.uses.wantsTouch(slot)).toBe(false);
     const first = find(keyspace, keys[0]!);
-    keyspace.touch(first);
-    expect(keyspace.wantsTouch(first)).toBe(true);
+    keyspace.uses.touch(first);
+    expect(keyspace.uses.wantsTouch(first)).toBe(true);
   });
 
   it('rule 4: two uses move a key from probation to the main queue, safe from scans', () => {
@@ -187,7 +187,7 @@ describe('TLRU', () => {
       const slot = find(keyspace, `loop${at % 1500}`);
       if (slot === ABSENT) put(keyspace, `loop${at % 1500}`);
       else {
-        keyspace.touch(slot);
+        keyspace.uses.touch(slot);
         if (at > (rounds / 2) * 1500) hits++;
       }
       if (next(1000) === 0) keyspace.advance(keyspace.nowMs + 1);
@@ -236,9 +236,9 @@ describe('TLRU', () => {
   it('records no touches while usage is far below the limits', () => {
     const keyspace = limited(100);
     const slot = put(keyspace, 'a');
-    expect(keyspace.wantsTouch(slot)).toBe(false);
+    expect(keyspace.uses.wantsTouch(slot)).toBe(false);
     for (let at = 0; at < 80; at++) put(keyspace, `k${at}`);
-    expect(keyspace.wantsTouch(slot)).toBe(true);
+    expect(keyspace.uses.wantsTouch(slot)).toBe(true);
   });
 });
 
@@ -250,11 +250,11 @@ describe('other policies', () => {
     for (const name of names(100, 'v')) put(keyspace, name, 'v', FAR);
     expect(present(keyspace, kept)).toEqual(kept);
     expect(keyspace.size).toBe(20);
-    expect(keyspace.canMakeRoom()).toBe(true);
+    expect(keyspace.limits.canMakeRoom()).toBe(true);
     for (let slot = 0; slot < keyspace.recordLimit; slot++) {
       if (keyspace.isLive(slot)) keyspace.setDue(slot, 0);
     }
-    expect(keyspace.canMakeRoom()).toBe(false);
+    expect(keyspace.limits.canMakeRoom()).toBe(false);
     put(keyspace, 'beyond', 'v', FAR);
     expect(present(keyspace, kept)).toEqual(kept);
     expect(keyspace.workOwed).toBe(true);
@@ -306,12 +306,12 @@ describe('other policies', () => {
   it('noeviction evicts nothing and reports that memory is full', () => {
     const keyspace = limited(5, 'noeviction');
     for (let at = 0; at < 5; at++) put(keyspace, `k${at}`);
-    expect(keyspace.canMakeRoom()).toBe(false);
+    expect(keyspace.limits.canMakeRoom()).toBe(false);
     put(keyspace, 'beyond');
     expect([keyspace.size, keyspace.stats.evicted, keyspace.workOwed]).toEqual([6, 0, false]);
     keyspace.remove(find(keyspace, 'beyond'));
     keyspace.remove(find(keyspace, 'k0'));
-    expect(keyspace.canMakeRoom()).toBe(true);
+    expect(keyspace.limits.canMakeRoom()).toBe(true);
   });
 
   it('any policy can replace any other, with a limited number of keys per entry', {
@@ -339,10 +339,10 @@ describe('determinism', () => {
     const before = snapshot(keyspace);
     for (let at = 0; at < 30; at++) {
       const slot = find(keyspace, `k${at}`);
-      if (slot !== ABSENT) keyspace.wantsTouch(slot);
+      if (slot !== ABSENT) keyspace.uses.wantsTouch(slot);
     }
-    keyspace.canMakeRoom();
-    keyspace.nextDueMs();
+    keyspace.limits.canMakeRoom();
+    keyspace.expiry.nextDueMs();
     expect(Buffer.concat(snapshot(keyspace)).equals(Buffer.concat(before))).toBe(true);
   });
 });

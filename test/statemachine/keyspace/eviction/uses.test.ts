@@ -36,13 +36,13 @@ function start(level = newestLevel()) {
   const create = (creation: string, key: string) => {
     run(`DEL ${key}`);
     expect(run(creation.replace('$', key))).not.toMatch(/^-/);
-    keyspace.setUses(find(keyspace, key), 0, false);
+    keyspace.uses.setUses(find(keyspace, key), 0, false);
     // Later writes are no longer part of the key's creation.
     commands.nowMs += 2000;
   };
   const uses = (key: string) => {
     const slot = find(keyspace, key);
-    return slot < 0 ? null : keyspace.useCount(slot);
+    return slot < 0 ? null : keyspace.uses.countOf(slot);
   };
   return { commands, machine, run, create, uses };
 }

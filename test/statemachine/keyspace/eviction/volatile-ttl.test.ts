@@ -28,15 +28,15 @@ it('evicts in the order of expiry, as previewed, until only keys without a TTL a
   ];
   for (const line of lines) commands.run(...line.split(' '));
   const order = ['a', 'b', 'c'];
-  expect(keyspace.evictionPreview.next(9).map(({ record }) => record)).toEqual(
+  expect(keyspace.limits.evictionPreview.next(9).map(({ record }) => record)).toEqual(
     order.map((key) => find(keyspace, key)),
   );
   for (const key of order) {
-    expect(keyspace.canMakeRoom()).toBe(true);
+    expect(keyspace.limits.canMakeRoom()).toBe(true);
     commands.run('SET', `after-${key}`, 'v');
     expect([find(keyspace, key), keyspace.size]).toEqual([-1, 4]);
   }
-  expect(keyspace.canMakeRoom()).toBe(false);
+  expect(keyspace.limits.canMakeRoom()).toBe(false);
 });
 
 it.each(['allkeys-tlru', 'tlru-due'])('spares keys without a TTL that %s has queued', (before) => {

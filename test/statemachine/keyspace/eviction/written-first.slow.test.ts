@@ -26,7 +26,7 @@ function write(keyspace: Keyspace, keys: readonly string[]): void {
 }
 function use(keyspace: Keyspace, keys: readonly string[], times = 1): void {
   for (const slot of keys.map((key) => find(keyspace, key))) {
-    for (let time = 0; time < times && slot >= 0; time++) keyspace.touch(slot);
+    for (let time = 0; time < times && slot >= 0; time++) keyspace.uses.touch(slot);
   }
 }
 
@@ -73,10 +73,11 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'allkeys-lru', 'volatile-lru'] a
 
     it('does not begin with a key that has just lost its protection', () => {
       const keyspace = limited({ maxkeys: 1000, policy });
-      keyspace.protectPrefixes('new');
-      for (const key of names('old', 999)) keyspace.setUses(put(keyspace, key, 'v', FAR), 0, true);
+      keyspace.protections.protectPrefixes('new');
+      for (const key of names('old', 999))
+        keyspace.uses.setUses(put(keyspace, key, 'v', FAR), 0, true);
       write(keyspace, ['new']);
-      keyspace.protectPrefixes('');
+      keyspace.protections.protectPrefixes('');
       keyspace.advance(1);
       expect(keyspace.protectedKeys).toBe(0);
       write(keyspace, names('later', 8));
@@ -115,9 +116,9 @@ it('after a change to LRU, uses count for the keys that TLRU had on probation', 
 it('an eviction without steps left takes an unused key of the other queue', () => {
   const sessions = names('session', 2 * agreedLimits.savedEvictionStepsMax);
   const keyspace = limited({ maxkeys: sessions.length + 1000 });
-  for (const key of sessions) keyspace.setUses(put(keyspace, key), 3, true);
+  for (const key of sessions) keyspace.uses.setUses(put(keyspace, key), 3, true);
   write(keyspace, names('page', 1000));
-  expect(keyspace.evictionPreview.nextToLeave?.record).toBe(find(keyspace, 'page0'));
+  expect(keyspace.limits.evictionPreview.nextToLeave?.record).toBe(find(keyspace, 'page0'));
   write(keyspace, names('more', 20));
   expect(lost(keyspace, [...sessions, ...names('page', 1000)])).toEqual(names('page', 20));
 });
@@ -137,14 +138,14 @@ it.each([10, 11])(
       write(keyspace, names(`page${round}:`, 30));
     }
     expect(has(keyspace, 'session')).toBe(true);
-    expect(keyspace.evictionPreview.probationShare).toBeCloseTo(0.005, 3);
+    expect(keyspace.limits.evictionPreview.probationShare).toBeCloseTo(0.005, 3);
 
     keyspace.resizeValue(find(keyspace, 'fixed0'), 10);
     keyspace.remove(find(keyspace, 'fixed1'));
     keyspace.setDue(find(keyspace, 'fixed2'), FAR);
     keyspace.configure({ maxmemory: 1_000_000, maxkeys: 0, policy: 'allkeys-tlru' });
     keyspace.advance(2);
-    expect(keyspace.evictionPreview.probationShare).toBe(0.1);
+    expect(keyspace.limits.evictionPreview.probationShare).toBe(0.1);
   },
 );
 
@@ -154,17 +155,17 @@ describe('the share of probation', () => {
     const old = names('old', 2000);
     write(keyspace, old);
     let rounds = 0;
-    const hashOf = (key: string) => keyspace.hashOf(argsOf(key), 0, 0);
+    const hashOf = (key: string) => keyspace.uses.hashOf(argsOf(key), 0, 0);
     return {
       keyspace,
       hashOf,
       evicted: lost(keyspace, old),
       miss(keys: readonly string[]) {
-        for (const key of keys) keyspace.misses!.missed(hashOf(key));
+        for (const key of keys) keyspace.uses.misses!.missed(hashOf(key));
       },
       shareAfter(writes = 100) {
         write(keyspace, names(`new${rounds++}:`, writes));
-        return keyspace.evictionPreview.probationShare;
+        return keyspace.limits.evictionPreview.probationShare;
       },
     };
   }
@@ -181,7 +182,7 @@ describe('the share of probation', () => {
   it('displaces dead keys, but not keys in use', () => {
     const { keyspace, evicted, miss, shareAfter } = full();
     const [dead, sessions] = [names('dead', 600), names('session', 800)];
-    for (const key of [...dead, ...sessions]) keyspace.setUses(put(keyspace, key), 3, true);
+    for (const key of [...dead, ...sessions]) keyspace.uses.setUses(put(keyspace, key), 3, true);
     miss(evicted);
     for (let round = 0; round < 20; round++) {
       use(keyspace, sessions);
@@ -211,7 +212,7 @@ describe('the share of probation', () => {
   it('allows for fills that are refused, and for a few loads that fail', () => {
     const { keyspace, hashOf, evicted, miss, shareAfter } = full();
     miss(evicted);
-    for (const key of evicted.slice(10)) keyspace.misses!.fillRefused(hashOf(key));
+    for (const key of evicted.slice(10)) keyspace.uses.misses!.fillRefused(hashOf(key));
     miss(evicted);
     expect(shareAfter()).toBe(0.1);
   });
@@ -230,7 +231,7 @@ it('a part of a loop stays, and so do the useful keys beside it', () => {
   }
   expect(lost(keyspace, useful)).toEqual([]);
   expect(
-    loop.filter((key) => has(keyspace, key) && keyspace.isProven(find(keyspace, key))).length,
+    loop.filter((key) => has(keyspace, key) && keyspace.uses.isProven(find(keyspace, key))).length,
   ).toBeGreaterThan(400);
 });
 

@@ -165,10 +165,10 @@ function change(keyspace: Keyspace, model: Model, next: (below: number) => numbe
     model[to]!.set(name, model[from]!.get(name)!);
     model[from]!.delete(name);
   } else if (kind < 97) {
-    keyspace.swapDatabases(from, to);
+    keyspace.databases.swap(from, to);
     [model[from], model[to]] = [model[to]!, model[from]!];
   } else if (kind === 97) {
-    keyspace.flushDatabase(from);
+    keyspace.databases.flush(from);
     model[from] = new Map();
   }
 }

@@ -34,11 +34,11 @@ describe('timing wheel', () => {
     }
     for (let at = 0; at < 400; at++) {
       keyspace.advance(keyspace.nowMs + next(2 ** (1 + next(30))));
-      while (keyspace.expiryOwed) keyspace.advance(keyspace.nowMs);
+      while (keyspace.expiry.isOwed) keyspace.advance(keyspace.nowMs);
       expect(keyspace.size).toBe(due.filter((ms) => ms > keyspace.nowMs).length);
     }
     keyspace.advance(START + 2 ** 45);
-    while (keyspace.expiryOwed) keyspace.advance(keyspace.nowMs);
+    while (keyspace.expiry.isOwed) keyspace.advance(keyspace.nowMs);
     expect(keyspace.size).toBe(0);
   });
 
@@ -49,7 +49,7 @@ describe('timing wheel', () => {
     put(keyspace, 'now', 'v', START);
     put(keyspace, 'ancient', 'v', -7);
     expect(['past', 'now', 'ancient'].some((name) => has(keyspace, name))).toBe(false);
-    expect(keyspace.expiryOwed).toBe(true);
+    expect(keyspace.expiry.isOwed).toBe(true);
     keyspace.advance(START);
     expect(keyspace.size).toBe(0);
   });
@@ -65,7 +65,7 @@ describe('timing wheel', () => {
       put(keyspace, 'a', 'v', due);
       let pulses = 0;
       while (keyspace.size > 0) {
-        const bound = keyspace.nextDueMs();
+        const bound = keyspace.expiry.nextDueMs();
         expect(bound).toBeGreaterThan(0);
         expect(bound).toBeLessThanOrEqual(due);
         keyspace.advance(Math.max(bound, keyspace.nowMs));
@@ -73,7 +73,7 @@ describe('timing wheel', () => {
       }
       expect(keyspace.nowMs).toBe(due);
       expect(pulses).toBeLessThanOrEqual(12);
-      expect(keyspace.nextDueMs()).toBe(0);
+      expect(keyspace.expiry.nextDueMs()).toBe(0);
     }
   });
 
@@ -102,14 +102,14 @@ describe('timing wheel', () => {
     let entries = 0;
     keyspace.advance(START + DAY - 1);
     expect(keyspace.size).toBe(count);
-    while (keyspace.expiryOwed) {
+    while (keyspace.expiry.isOwed) {
       keyspace.advance(keyspace.nowMs);
       entries++;
     }
     expect(entries).toBeGreaterThan(2);
     keyspace.advance(START + DAY + count * 7);
     expect(has(keyspace, 'k29999')).toBe(false);
-    while (keyspace.expiryOwed) keyspace.advance(keyspace.nowMs);
+    while (keyspace.expiry.isOwed) keyspace.advance(keyspace.nowMs);
     expect(keyspace.size).toBe(0);
   });
 });

@@ -78,7 +78,7 @@ describe('snapshot view', () => {
     const keyspace = lived(5, 3000);
     const expected = snapshot(keyspace);
     const view = keyspace.openView();
-    keyspace.flush();
+    keyspace.databases.flushAll();
     const next = random(1);
     for (let at = 0; at < 2000; at++) randomStep(keyspace, next, 4000);
     expect(sameBytes(readAll(view), expected)).toBe(true);
@@ -179,8 +179,8 @@ describe('restore', () => {
       if (at % 1000 === 500) second = restore(snapshot(second));
       if (at % 1500 === 0) second.openView().close();
       if (at === 3000) {
-        first.flush();
-        second.flush();
+        first.databases.flushAll();
+        second.databases.flushAll();
       }
     }
     expect(sameBytes(snapshot(first), snapshot(second))).toBe(true);

@@ -136,10 +136,10 @@ it.each(seeds)('seed %i: counts stay exact during evictions and changes of setti
     if (below(20) === 0) configure(commands, 'maxmemory-policy', policies[below(5)]!);
     if (below(20) === 0) configure(commands, 'keep-prefixes', `k${below(3)}`);
     if (below(10) === 0) configure(commands, 'maxkeys', 5 + below(60));
-    if (below(50) === 0) keyspace.correctWall(below(20));
+    if (below(50) === 0) keyspace.expiry.correctWall(below(20));
     commands.runIn(below(3), ...line().split(' '));
     const live = [...Array(keyspace.recordLimit).keys()].filter((slot) => keyspace.isLive(slot));
-    const kept = live.filter((slot) => keyspace.protection(slot) !== 0);
+    const kept = live.filter((slot) => keyspace.protections.reasonOf(slot) !== 0);
     const bytesOf = (slots: number[]) =>
       slots.reduce((sum, slot) => sum + keyspace.charge(slot), 0);
     const { size, usedBytes, protectedKeys, protectedBytes } = keyspace;
@@ -149,9 +149,9 @@ it.each(seeds)('seed %i: counts stay exact during evictions and changes of setti
       kept.length,
       bytesOf(kept),
     ]);
-    expect(keyspace.evictionPreview.next(9).every(({ record }) => keyspace.isLive(record))).toBe(
-      true,
-    );
+    expect(
+      keyspace.limits.evictionPreview.next(9).every(({ record }) => keyspace.isLive(record)),
+    ).toBe(true);
   }
   drain(commands);
 });
@@ -172,16 +172,16 @@ it.each(['maxmemory', 'maxkeys', 'memory-capacity'])(
       configure(commands, limit, used ?? keyspace.capacity.memoryBytes);
       commands.runIn(1, 'FLUSHDB', 'ASYNC');
       for (const prefix of 'abcd') {
-        expect(keyspace.canMakeRoom()).toBe(true);
+        expect(keyspace.limits.canMakeRoom()).toBe(true);
         fill(commands, 1, prefix, 100);
       }
       expect([keyspace.size, keyspace.stats.evicted]).toEqual([420, 0]);
       expect(keyspace.stats.unfreedBytes).toBeGreaterThan(500 * 56);
       // The limit still applies to the other keys.
       fill(commands, 1, 'more', 200);
-      expect(policy === 'noeviction' ? !keyspace.canMakeRoom() : keyspace.stats.evicted > 0).toBe(
-        true,
-      );
+      expect(
+        policy === 'noeviction' ? !keyspace.limits.canMakeRoom() : keyspace.stats.evicted > 0,
+      ).toBe(true);
     }
   },
 );

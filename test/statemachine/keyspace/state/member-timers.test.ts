@@ -35,7 +35,7 @@ function checkTimers(keyspace: Keyspace): void {
     if (timer === ABSENT) continue;
     timedCount++;
     expect(timers.ownerOf(timer)).toBe(slot);
-    if (!keyspace.isCorrecting) expect(records.dueMs(timer)).toBe(expiring.nextDueMs);
+    if (!keyspace.expiry.isCorrecting) expect(records.dueMs(timer)).toBe(expiring.nextDueMs);
   }
   expect(timerCount).toBe(timedCount);
   expect(charge).toBe(keyspace.usedBytes);

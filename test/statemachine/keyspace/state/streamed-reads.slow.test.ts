@@ -114,7 +114,7 @@ describe.each([
         const key = Buffer.from(`k${changes.below(60)}`);
         const slot = keyspace.find(key, 0, key.length);
         if (slot >= 0 && changes.below(3) === 0) {
-          const read = keyspace.holdValue(slot);
+          const read = keyspace.streamedReads.holdValue(slot);
           values.push({ read, seen: [], expected: text(read.view(0, read.length)) });
         }
         for (const { read } of walks) if (changes.below(2) === 0) read.step(changes.below(5));
@@ -138,7 +138,7 @@ it('a value that is being read keeps no other memory of a flushed keyspace', asy
     machine.run('SET', key, key.repeat(key === 'short' ? 10 : 100_000));
   }
   const slotOf = (key: string) => keyspace.find(Buffer.from(key), 0, key.length);
-  const held = ['long', 'short'].map((key) => keyspace.holdValue(slotOf(key)));
+  const held = ['long', 'short'].map((key) => keyspace.streamedReads.holdValue(slotOf(key)));
   const other = new WeakRef(keyspace.valueBuffer(slotOf('other')));
   machine.run('FLUSHALL');
   await new Promise((resolve) => setImmediate(resolve));

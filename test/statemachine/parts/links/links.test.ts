@@ -288,7 +288,7 @@ describe('a batch of a link', () => {
     const { keyspace } = machine.machine;
     const isOld = (key: string) => {
       const bytes = Buffer.from(key);
-      return keyspace.isUnchanged(keyspace.find(bytes, 0, bytes.length), since);
+      return keyspace.versions.isUnchanged(keyspace.find(bytes, 0, bytes.length), since);
     };
     expect([isOld('user:old'), isOld('user:new')]).toEqual([true, false]);
     machine.apply({}, []);

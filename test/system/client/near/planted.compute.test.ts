@@ -12,7 +12,7 @@ import { PendingInvalidations } from '../../../../src/client/near/pending-invali
 import { TagVersions } from '../../../../src/client/tag-versions.js';
 import { WriteOrder } from '../../../../src/client/write-order.js';
 import { FeedRead } from '../../../../src/features/changes/feed-read.js';
-import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
+import { KeyVersions } from '../../../../src/statemachine/keyspace/key-versions.js';
 import { RemovalHistory } from '../../../../src/statemachine/keyspace/state/removal-history.js';
 import { checkCaching } from '../../../harness/caching/check.js';
 import { type Bug, findsEach } from '../../../harness/caching/planted.js';
@@ -34,7 +34,7 @@ const bugs: readonly Bug[] = [
     1,
     'the deletion of an absent key does not count',
     24,
-    replace(Keyspace, 'invalidate', doNothing),
+    replace(KeyVersions, 'invalidate', doNothing),
   ],
   [
     1,

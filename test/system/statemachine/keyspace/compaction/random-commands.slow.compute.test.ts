@@ -136,7 +136,7 @@ it.each(seeds)('seed %i', (seed) => {
       for (const entry of machine.entries.slice(applied)) replica.replay(entry);
       expect(replica.state().equals(machine.state()), 'replicas are equal').toBe(true);
     };
-    while (machine.machine.keyspace.returnMemory());
+    while (machine.machine.keyspace.memory.returnSurplus());
   });
   check();
   expect(replies.findIndex((reply, at) => reply !== expected[at])).toBe(-1);
