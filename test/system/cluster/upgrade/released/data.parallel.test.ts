@@ -27,6 +27,8 @@ it('includes the last release, and each release that has backups has a recorded 
 describe.for(recordedReleases)('the data of release %s', (release) => {
   const files = filesOf(release);
   const expected = JSON.parse(readFileSync(files.contents, 'utf8'));
+  // The tools read the same formats as a node, so the gate only tries them on the last release.
+  const forTools = release === lastRelease.release ? {} : { tags: 'release' };
 
   function newPlace() {
     const dir = makeTemporaryDir();
@@ -65,7 +67,7 @@ describe.for(recordedReleases)('the data of release %s', (release) => {
     expect(await contentsOf(nodes)).toEqual(expected);
   });
 
-  it('is recovered', async () => {
+  it('is recovered', forTools, async () => {
     const { dir, dataDir } = await withDataDir();
     await run('recover', '--yes', '--data-dir', dataDir);
     await startAndCheck(dir);
@@ -73,7 +75,7 @@ describe.for(recordedReleases)('the data of release %s', (release) => {
 
   if (withoutBackups.includes(release)) return;
 
-  it('is restored into a directory', async () => {
+  it('is restored into a directory', forTools, async () => {
     const { dir, dataDir, backup } = withBackup();
     await run('restore', backup, '--data-dir', dataDir, '--id', 'n1');
     await startAndCheck(dir);
