@@ -241,7 +241,7 @@ tests:
           - exp_labels: { severity: warning, instance: b, check: rejected-clients }
             exp_annotations:
               summary: b is rejecting connections
-              action: Raise maxclients and the open file limit, or find the application that is opening so many connections.
+              action: Raise maxclients, the open file limit or memory-limit, or find the application that is opening so many connections.
               manual: docs/reference/findings-and-alerts.md
       - eval_time: 19m
         alertname: TgcacheDiskHangs

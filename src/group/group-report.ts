@@ -245,7 +245,7 @@ export interface MemoryReport {
   readonly clientsBytesMax: number;
   /** The part of `clientsBytesMax` that commands in flight may take. */
   readonly inputBytesMax: number;
-  /** The memory for open connections, apart from their buffers. It shrinks as the data grows. */
+  /** The memory for TLS connections, apart from their buffers. It shrinks as the data grows. */
   readonly connectionsBytesMax: number;
   /** The factor, up to 1, by which the memory limits on search queries are scaled down. */
   readonly searchesShare: number;

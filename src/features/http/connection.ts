@@ -3,6 +3,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { isEncrypted } from '../../net/tls/is-encrypted.js';
 import { Caller, type CallerParts } from './caller.js';
 import { busy } from './http-error.js';
 
@@ -39,7 +40,9 @@ export class Connection {
 
   /** Creates another client for one request. The caller of this method closes it. */
   newCaller(): Caller {
-    const refusal = this.server.connections.refusal(undefined);
+    const refusal = this.server.connections.refusal(undefined, {
+      isEncrypted: isEncrypted(this.socket),
+    });
     if (refusal !== null) throw busy(refusal);
     return new Caller(this.server, this.socket);
   }

@@ -153,6 +153,10 @@ export class HttpListener implements ClientListener {
     return this.connections.size;
   }
 
+  get isEncrypted(): boolean {
+    return Boolean(this.options.tls);
+  }
+
   check(): void {}
 
   /**

@@ -174,7 +174,7 @@ export function cowBytesMax({ snapshots, data }: MemoryShares, dataBytes: number
 }
 
 /**
- * Returns what open connections may borrow: half of the headroom, and whatever nothing else is
+ * Returns what TLS connections may borrow: half of the headroom, and whatever nothing else is
  * using. `dataBytes` is how much of the data share is in use.
  */
 export function connectionsBytesMax(shares: MemoryShares, dataBytes: number): number {

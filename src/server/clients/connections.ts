@@ -16,6 +16,7 @@ export interface ClientListener {
   open(): Promise<void>;
   /** Number of open connections. */
   readonly size: number;
+  readonly isEncrypted: boolean;
   /** Called periodically. */
   check(): void;
   /**
@@ -55,10 +56,10 @@ export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
  */
 const idBaseEnd = 2 ** 30;
 
-/** The measured memory of an open connection. With TLS, most of it is OpenSSL's and Node.js's. */
-const plainBytes = 8 * KiB;
+/** The measured memory of a TLS connection. A plain one takes a tenth, and isn't counted. */
 const encryptedBytes = 64 * KiB;
-const bytesOf = ({ isEncrypted }: Client) => (isEncrypted ? encryptedBytes : plainBytes);
+/** Closing a connection takes time, so one periodic check closes at most this many. */
+const closedPerCheckMax = 100;
 
 export const fullText = 'ERR max number of clients reached';
 
@@ -67,7 +68,7 @@ export class Connections {
   listeners: readonly ClientListener[] = [];
   private readonly clientParts: ClientParts;
   private nextId: number;
-  private clientsBytes = 0;
+  private readonly encryptedClients = new Set<Client>();
   private isStopping = false;
   /** Whether this node's data was known to be wrong at the last change of its status. */
   private wasWrong = false;
@@ -87,9 +88,13 @@ export class Connections {
     await Promise.all(this.listeners.map((listener) => listener.close()));
   }
 
-  /** How many more clients fit in the node's memory, even if they use TLS. */
-  private get spaceForClients(): number {
-    return Math.floor((this.parts.live.connectionsBytesMax - this.clientsBytes) / encryptedBytes);
+  private get encryptedMax(): number {
+    return Math.floor(this.parts.live.connectionsBytesMax / encryptedBytes);
+  }
+
+  private get encryptedSurplus(): number {
+    const open = this.listeners.reduce((sum, each) => sum + (each.isEncrypted ? each.size : 0), 0);
+    return open - this.encryptedMax;
   }
 
   /**
@@ -98,8 +103,7 @@ export class Connections {
    */
   get surplus(): number {
     const open = this.listeners.reduce((sum, { size }) => sum + size, 0);
-    const { live, clients } = this.parts;
-    return open - Math.min(live.maxclients, clients.size + this.spaceForClients);
+    return Math.max(open - this.parts.live.maxclients, this.encryptedSurplus);
   }
 
   /** Called by a listener when it has accepted a connection. */
@@ -113,10 +117,13 @@ export class Connections {
    * `isCertified` means that the client has shown a valid certificate, which is as good as a
    * password.
    */
-  refusal(remoteAddress: string | undefined, isCertified = false): string | null {
+  refusal(
+    remoteAddress: string | undefined,
+    { isCertified = false, isEncrypted = false } = {},
+  ): string | null {
     const { clients, live, stats } = this.parts;
     if (this.isStopping || clients.size >= live.maxclients) return fullText;
-    if (this.spaceForClients <= 0) {
+    if (isEncrypted && this.encryptedClients.size >= this.encryptedMax) {
       stats.clientsOverMemory++;
       return fullText;
     }
@@ -136,7 +143,7 @@ export class Connections {
     stats.connections++;
     const client = new Client(this.nextId++, ends, link, this.clientParts);
     clients.set(client.id, client);
-    this.clientsBytes += bytesOf(client);
+    if (client.isEncrypted) this.encryptedClients.add(client);
     this.parts.activeClients.add(client);
     acl.assignInitialUser(client);
     if (clients.size === 1) checks.speedUp();
@@ -144,7 +151,8 @@ export class Connections {
   }
 
   private closed(client: Client): void {
-    if (this.parts.clients.delete(client.id)) this.clientsBytes -= bytesOf(client);
+    this.parts.clients.delete(client.id);
+    this.encryptedClients.delete(client);
     for (const state of this.parts.states) state.forget(client);
   }
 
@@ -152,19 +160,25 @@ export class Connections {
   check(): void {
     if (this.parts.live.idleMsMax > 0) this.closeIdle();
     if (this.parts.group.status.isStalled) this.closeStalled();
-    if (this.spaceForClients < 0) this.closeNewest();
+    if (this.encryptedSurplus > 0) this.closeOverMemory();
     for (const listener of this.listeners) listener.check();
   }
 
-  /** Gives back the memory that clients have borrowed from the data, which has since grown. */
-  private closeNewest(): void {
-    const { clients, stats } = this.parts;
-    for (const client of [...clients.values()].reverse()) {
-      if (this.spaceForClients >= 0) return;
-      if (client.session.noEvict) continue;
-      stats.clientsOverMemory++;
-      client.close();
-    }
+  /** Gives back memory that TLS connections have borrowed from the data, which has since grown. */
+  private closeOverMemory(): void {
+    const encrypted = this.listeners.filter(({ isEncrypted }) => isEncrypted);
+    // Closing an HTTP client leaves its connection open, so this has to close those too.
+    for (let left = Math.min(this.encryptedSurplus, closedPerCheckMax); left > 0; left--)
+      for (const listener of encrypted) listener.makeRoom();
+    const count = Math.min(this.encryptedClients.size - this.encryptedMax, closedPerCheckMax);
+    if (count <= 0) return;
+    const isExempt = ({ session }: Client) => Number(session.noEvict);
+    const idlestFirst = [...this.encryptedClients].sort(
+      (a, b) => isExempt(a) - isExempt(b) || a.lastActiveMs - b.lastActiveMs,
+    );
+    this.parts.stats.clientsOverMemory += count;
+    for (const client of idlestFirst.slice(0, count))
+      client.closeAtLimit('memory-limit has no space for so many TLS connections');
   }
 
   /**

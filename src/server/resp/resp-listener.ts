@@ -93,6 +93,10 @@ export class RespListener implements ClientListener {
     return this.connections.size;
   }
 
+  get isEncrypted(): boolean {
+    return this.options.tls !== undefined;
+  }
+
   /** Does nothing: Redis clients are never disconnected to make room for new ones. */
   makeRoom(): void {}
 
@@ -129,7 +133,10 @@ export class RespListener implements ClientListener {
 
   private refusal(socket: Socket): string | null {
     const { connections } = this.server;
-    const refusal = connections.refusal(socket.remoteAddress, isCertified(socket));
+    const refusal = connections.refusal(socket.remoteAddress, {
+      isCertified: isCertified(socket),
+      isEncrypted: this.isEncrypted,
+    });
     if (refusal === null) return null;
     this.server.stats.rejectedConnections++;
     return `-${refusal}\r\n`;

@@ -1,17 +1,28 @@
-/** Open connections only get the memory that a node can spare. */
+/** TLS connections only get the memory that a node can spare. */
 import { expect, it } from 'vitest';
+import type { Client } from '../../../src/server/clients/client.js';
 import type { ClientLink } from '../../../src/server/clients/client-link.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 
-const tooMany = 'ERR max number of clients reached';
 const small = { 'memory-limit': '512mb', 'memory-reserve': 'small' };
 const idleLink = { close() {}, unsentBytes: 0, inputBytes: 0, inputBufferBytes: 0 } as ClientLink;
 
 /** Scenarios have no TLS, so this admits clients as a listener does, until one is refused. */
 function connectAll({ server: { connections } }: ScenarioNode, encrypted: boolean) {
   const ends = { remoteAddress: '127.0.0.1', remotePort: 80, encrypted };
-  const clients = [];
-  while (connections.refusal(ends.remoteAddress) === null)
+  const clients: Client[] = [];
+  const listener = {
+    isEncrypted: encrypted,
+    get size() {
+      return clients.filter(({ closed }) => !closed).length;
+    },
+    open: async () => {},
+    close: async () => {},
+    check() {},
+    makeRoom() {},
+  };
+  connections.listeners = [...connections.listeners, listener];
+  while (connections.refusal(ends.remoteAddress, { isEncrypted: encrypted }) === null)
     clients.push(connections.admit(idleLink, ends));
   return clients;
 }
@@ -20,7 +31,7 @@ const problemsOf = ({ server }: ScenarioNode) => server.diagnosis.problems();
 
 it.each([
   ['a large node accepts encrypted', { 'memory-limit': '2gb' }, true],
-  ['a small node accepts plain', small, false],
+  ['a small node accepts plain', { ...small, 'memory-limit': '256mb' }, false],
 ])('%s connections up to maxclients', async (_, set, encrypted) => {
   const node = await startNode(set);
   connectAll(node, encrypted);
@@ -34,25 +45,26 @@ it("refuses connections that don't fit, says why, and accepts them again later",
   const clients = connectAll(node, true);
   expect(clients.length).toBeGreaterThan(5000);
   expect(clients.length).toBeLessThan(5400);
-  expect(await (await node.connect()).rest()).toBe(`-${tooMany}\r\n`);
+  expect(await (await node.connect()).call('PING'), 'a plain client').toBe('PONG');
   expect(problemsOf(node)).toMatchObject([
     { check: 'rejected-clients', cause: expect.stringContaining('memory-limit') },
   ]);
   for (const client of clients.slice(0, 2)) client.close();
-  expect(await (await node.connect()).call('PING')).toBe('PONG');
+  expect(connectAll(node, true)).toHaveLength(2);
 });
 
-it('closes the newest connections as the data grows, unless they are exempt', async () => {
+it('closes the idlest encrypted connections as the data grows, and exempt ones last', async () => {
   const node = await startNode({ 'memory-limit': '256mb', maxmemory: 'auto' });
   const writer = await node.connect();
   const clients = connectAll(node, true);
-  const exempt = clients.pop()!;
-  exempt.session.noEvict = true;
+  const [exempt, active, ...idle] = clients;
+  exempt!.session.noEvict = true;
+  active!.lastActiveMs++;
   for (let at = 0; at < 20; at++) await writer.call('SETRANGE', `k${at}`, 1e6, 'v');
   await pass(2000);
-  const openCount = clients.findIndex(({ closed }) => closed);
+  const openCount = idle.filter(({ closed }) => !closed).length;
   expect(openCount).toBeGreaterThan(750);
-  expect(openCount).toBeLessThan(clients.length - 250);
-  expect(clients.slice(openCount).every(({ closed }) => closed)).toBe(true);
-  expect(exempt.closed).toBe(false);
+  expect(openCount).toBeLessThan(idle.length - 250);
+  expect([exempt!.closed, active!.closed]).toEqual([false, false]);
+  expect(await writer.call('PING')).toBe('PONG');
 });

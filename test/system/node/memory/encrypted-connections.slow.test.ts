@@ -1,16 +1,37 @@
-/** An encrypted connection takes far more memory than a plain one, and a node allows for that. */
-
+/** A TLS connection takes far more memory than a plain one, and a node allows for that. */
+import { once } from 'node:events';
+import { Agent, get } from 'node:https';
 import { connect, type TLSSocket } from 'node:tls';
-import { expect, it } from 'vitest';
+import { Redis } from 'ioredis';
+import { expect, it, onTestFinished } from 'vitest';
 import { temporaryCertificates } from '../../../../bench/lib/peers/certificates.js';
 import { infoField, startCluster } from '../../../../bench/lib/peers/cluster.js';
-import { ask } from '../../../../bench/lib/peers/peer.js';
 import { peakOf } from '../../../../bench/memory/clients/servers.js';
 import { contextOf } from '../../../../bench/published/tls/systems.js';
+import { waitFor } from '../../../harness/processes/shared/wait-for.js';
 
 const limit = 512;
 
-/** Resolves with whether the node has accepted the connection. */
+async function startNode(reserve: string) {
+  const { ca, cert, key } = await temporaryCertificates();
+  const set = [
+    ...[`memory-limit=${limit}mb`, `memory-reserve=${reserve}`, 'maxmemory=auto'],
+    ...[`tls-cert-file=${cert}`, `tls-key-file=${key}`, `tls-ca-cert-file=${ca}`],
+    ...['tls-auth-clients=no', 'http-tls=yes', 'maxmemory-policy=allkeys-tlru'],
+  ];
+  const cluster = await startCluster({ name: 'small', size: 1, set, withTls: true, http: true });
+  onTestFinished(cluster.stop);
+  return { ...cluster.nodes[0]!, secureContext: contextOf(ca) };
+}
+
+async function fill(port: number): Promise<void> {
+  const redis = new Redis(port, '127.0.0.1');
+  const value = Buffer.alloc(500_000, 'v');
+  for (let at = 0; (await infoField(port, 'stats', 'evicted_keys')) === 0; at++)
+    await redis.set(`k${at}`, value);
+  redis.disconnect();
+}
+
 function isServed(socket: TLSSocket): Promise<boolean> {
   return new Promise((resolve) => {
     socket.on('data', (reply) => resolve(String(reply) === '+PONG\r\n'));
@@ -23,29 +44,44 @@ it.each([
   ['normal', 2100],
   ['small', 650],
 ])('a full node with a %s reserve serves %i, within its limit', async (reserve, promised) => {
-  const { ca, cert, key } = await temporaryCertificates();
-  const set = [
-    ...[`memory-limit=${limit}mb`, `memory-reserve=${reserve}`, 'maxmemory=auto'],
-    ...[`tls-cert-file=${cert}`, `tls-key-file=${key}`, `tls-ca-cert-file=${ca}`],
-    ...['tls-auth-clients=no', 'maxmemory-policy=allkeys-tlru'],
-  ];
-  const cluster = await startCluster({ name: 'limited', size: 1, set, withTls: true });
-  const { id, port, tlsPort, runner } = cluster.nodes[0]!;
+  const { id, port, tlsPort, runner, secureContext } = await startNode(reserve);
   const sockets: TLSSocket[] = [];
-  const open = () => connect({ host: '127.0.0.1', port: tlsPort, secureContext: contextOf(ca) });
-  try {
-    for (let at = 0; (await infoField(port, 'stats', 'evicted_keys')) === 0; at++)
-      await ask(port, `SETRANGE k${at} 500000 v`);
-    let served = 0;
-    while (sockets.length < 5000) {
-      const more = Array.from({ length: 10 }, open);
-      sockets.push(...more);
-      served += (await Promise.all(more.map(isServed))).filter(Boolean).length;
-    }
-    expect(served).toBeGreaterThanOrEqual(promised);
-    expect(peakOf({ role: id, port, pid: runner.pid }).sum).toBeLessThan(limit);
-  } finally {
+  onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
-    await cluster.stop();
+  });
+  const open = () => connect({ host: '127.0.0.1', port: tlsPort, secureContext });
+  await fill(port);
+  let served = 0;
+  while (sockets.length < 5000) {
+    const more = Array.from({ length: 10 }, open);
+    sockets.push(...more);
+    served += (await Promise.all(more.map(isServed))).filter(Boolean).length;
   }
+  expect(served).toBeGreaterThanOrEqual(promised);
+  expect(peakOf({ role: id, port, pid: runner.pid }).sum).toBeLessThan(limit);
+});
+
+it('closes idle HTTPS connections as the cache fills, and still answers probes', async () => {
+  const { port, httpPort, secureContext } = await startNode('small');
+  const ask = async (path: string, agent: Agent) => {
+    const [response] = await once(
+      get({ host: '127.0.0.1', port: httpPort, path, agent }),
+      'response',
+    );
+    await once(response.resume(), 'end');
+    return response.statusCode;
+  };
+  const agents = Array.from({ length: 1300 }, () => new Agent({ keepAlive: true, secureContext }));
+  onTestFinished(() => {
+    for (const agent of agents) agent.destroy();
+  });
+  for (const agent of agents) expect(await ask('/v1/keys/absent', agent)).toBe(404);
+  await fill(port);
+  const isOpen = (agent: Agent) => Object.keys(agent.freeSockets).length > 0;
+  await waitFor('fewer connections', () => agents.filter(isOpen).length < 1100);
+  expect(agents.filter(isOpen).length).toBeGreaterThan(650);
+  await waitFor(
+    'the probe',
+    async () => (await ask('/livez', new Agent({ secureContext }))) === 200,
+  );
 });
