@@ -148,7 +148,7 @@ export interface MutableTrees {
   dropTree(handle: Uint8Array): void;
   readonly dropNodes: DropNodes;
   /** Call after each write. Frees removed trees in proportion to what the write allocated. */
-  keepPace(): void;
+  reclaimAfterWrite(): void;
 }
 
 /** What a command from the log may change, besides single keys and trees. */
@@ -168,14 +168,14 @@ export interface KeyspaceControls {
 export interface MutableKeyspace extends KeyspaceView {
   /**
    * Inserts or overwrites a key. Frees space first, but never evicts this key. The bytes must not
-   * be in the keyspace's own arrays. `dueMs` is a deadline, or 0 for no TTL. Counts as a touch.
+   * be in the keyspace's own arrays. A `deadline` of 0 means no TTL. Counts as a touch.
    * Returns the record. By default the value is a string in database 0. A string can be marked as
    * reloadable, which lasts until its value or its database changes.
    */
   put(
     key: ByteRange,
     value: ByteRange,
-    dueMs: number,
+    deadline: number,
     database?: number,
     type?: number,
     isReloadable?: boolean,
@@ -197,7 +197,7 @@ export interface MutableKeyspace extends KeyspaceView {
    * Sets a deadline; 0 removes the TTL. Counts as a modification (as in Redis, EXPIRE affects
    * WATCH) and a touch.
    */
-  setDue(record: number, dueMs: number): void;
+  setDue(record: number, deadline: number): void;
   remove(record: number): void;
   /**
    * Moves the key to a database that does not hold it. Counts as a modification and a touch.

@@ -97,7 +97,7 @@ export class SpaceReclaimer {
    * bytes of deleted values as it allocated. That way, memory doesn't grow while anything is
    * waiting to be freed, and no live key is evicted instead.
    */
-  keepPace(): void {
+  reclaimAfterWrite(): void {
     const { blocks, level } = this.state;
     const allocated = blocks.newBytes + blocks.newLongBytes;
     if (allocated < agreedLimits.pacedBytesMin || level < Level.pacedReclaiming) return;

@@ -225,6 +225,6 @@ export function applyWrite(
   } else applyWithinCapacity(context, spec, args, reply);
   if (before !== null) endUses(context, spec, args, before);
   if (mayBeRelayed) dropUnguarded(context, spec, args);
-  context.keyspace.keepPace();
+  context.keyspace.reclaimAfterWrite();
   context.keyspace.listener?.applied?.(spec, args);
 }

@@ -91,7 +91,7 @@ const sessionsLeftOut = replace(SessionsRestorer, 'finish', () => () => new Sess
 const answersNotKept = replace(Sessions, 'keep', () => () => {});
 
 /** Only the start of each entry frees some blocks, as before level 5. */
-const freedSlowly = replace(Keyspace, 'keepPace', () => () => {});
+const freedSlowly = replace(Keyspace, 'reclaimAfterWrite', () => () => {});
 
 const blockCutShort = replace(
   BlockStore,
