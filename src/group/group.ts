@@ -86,8 +86,11 @@ export interface Operations {
    * iteration share one round to the leader.
    */
   catchUp(): Promise<boolean>;
-  /** True if a lease proves that every acknowledged change of users or settings is applied here. */
-  readonly hasLeasedSettings: boolean;
+  /**
+   * True if a lease proves that every acknowledged change of users or settings is applied here. A
+   * login can then be checked without catchUp().
+   */
+  readonly hasCurrentSettingsByLease: boolean;
 }
 
 /** The state that this node has applied, and how current it is. */
@@ -127,12 +130,6 @@ export interface Applied {
 /** The members, and which of them leads. */
 export interface Leadership {
   readonly isLeader: boolean;
-  /** Size of the writes that followers have forwarded to this leader, until they are applied. */
-  readonly forwardedBytes: number;
-  /**
-   * The newest entry with a batch from this node that fills the leader's backlog by itself, or 0.
-   */
-  readonly largeForwardIndex: number;
   /** The leader as this node knows it; null if none is known. */
   leader(): NodeAddress | null;
   /** All members, this node included, ordered by id. */
@@ -146,6 +143,16 @@ export interface Leadership {
   replicateNow(): void;
   /** Calls replicateNow(), and resolves when any peer has responded. */
   replicaAnswer(): Promise<void>;
+}
+
+/** The memory that forwarded writes take on the leader, which limits what clients may send. */
+export interface Forwarding {
+  /** Size of the writes that followers have forwarded to this leader, until they are applied. */
+  readonly forwardedBytes: number;
+  /**
+   * The newest entry with a batch from this node that fills the leader's backlog by itself, or 0.
+   */
+  readonly largeForwardIndex: number;
 }
 
 /** This node's health measurements (node/health). Use Group.status to make decisions. */
@@ -164,7 +171,7 @@ export interface OwnHealth {
   };
 }
 
-export interface Group extends Operations, Applied, Leadership {
+export interface Group extends Operations, Applied, Leadership, Forwarding {
   readonly hooks: GroupHooks;
   readonly health: OwnHealth;
   /**

@@ -346,7 +346,7 @@ export class LogRunner {
     this.driver.step(
       this.options.reconciler.filterMessages(this.driver.core.configuration, from, messages),
     );
-    this.options.parts.group.peerAnswered();
+    this.options.parts.peerAnswers.notify();
     this.busyFollowers.heard(from);
     this.options.transfers.checkBacklog();
   }

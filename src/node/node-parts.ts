@@ -14,6 +14,7 @@ import { AppliedState } from './consensus/applied-state.js';
 import { ChangeSignal } from './consensus/change-signal.js';
 import { Consensus } from './consensus/consensus.js';
 import { EntryRecorder } from './consensus/entry-recorder.js';
+import { PeerAnswers } from './consensus/peer-answers.js';
 import { Health } from './health/health.js';
 import { SpaceWatch } from './health/space-watch.js';
 import type { ClusterView } from './members/cluster-view.js';
@@ -83,6 +84,7 @@ const silentHeartbeats = 3;
 
 export class NodeParts {
   readonly signal = new ChangeSignal();
+  readonly peerAnswers = new PeerAnswers();
   readonly users = new CurrentUsers();
   readonly lost = new UncertainCounts();
   readonly lastLeader = new LastLeader();
@@ -313,6 +315,7 @@ export class NodeParts {
       ...{ health, executor, queue, reads, writes, status, proposer, sent, pauseMsMax },
       afterPause: this.readiness.afterPause,
       commandMemory: this.entryMemory,
+      peerAnswers: this.peerAnswers,
     });
   }
 

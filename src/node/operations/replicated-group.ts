@@ -13,6 +13,7 @@ import type { FeatureState } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
+import type { PeerAnswers } from '../consensus/peer-answers.js';
 import type { Health } from '../health/health.js';
 import type { ClusterView } from '../members/cluster-view.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
@@ -36,6 +37,7 @@ export interface ReplicatedGroupOptions {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
+  readonly peerAnswers: Pick<PeerAnswers, 'next'>;
   readonly hooks: Hooks;
   readonly freshness: Freshness;
   readonly health: Health;
@@ -61,8 +63,6 @@ export class ReplicatedGroup implements Group {
   readonly health: Health;
   private readonly facts: CurrentReadFacts;
   private readonly readConsistency: () => ReadConsistency;
-  /** The calls of replicaAnswer() that are waiting for any peer to respond. */
-  private readonly answerWaits: (() => void)[] = [];
 
   constructor(private readonly options: ReplicatedGroupOptions) {
     const { settings, reads, writes } = options;
@@ -131,11 +131,12 @@ export class ReplicatedGroup implements Group {
     );
   }
 
-  get hasLeasedSettings(): boolean {
+  get hasCurrentSettingsByLease(): boolean {
     if (!allowsLease(this.readConsistency(), this.isLeader)) return false;
-    const { reads, localReads, logins } = this.options.status.get();
-    const isServing = reads === null && localReads === null && logins === 'confirmed';
-    return isServing && this.options.leaseReads.coversSettings();
+    const status = this.options.status.get();
+    const isRefusingReads = status.reads !== null || status.localReads !== null;
+    if (isRefusingReads || status.logins !== 'confirmed') return false;
+    return this.options.leaseReads.coversSettings();
   }
 
   get isLeader(): boolean {
@@ -180,14 +181,7 @@ export class ReplicatedGroup implements Group {
 
   replicaAnswer(): Promise<void> {
     this.replicateNow();
-    return new Promise((resolve) => {
-      this.answerWaits.push(resolve);
-    });
-  }
-
-  peerAnswered(): void {
-    if (this.answerWaits.length === 0) return;
-    for (const resolve of this.answerWaits.splice(0)) resolve();
+    return this.options.peerAnswers.next();
   }
 
   get appliedIndex(): number {

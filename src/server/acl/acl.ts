@@ -305,7 +305,7 @@ export class Acl {
   private retriesLogin(client: AclClient): boolean {
     if (client.session.secondCheck === 'asked') return true;
     if (client.session.secondCheck !== 'none') return false;
-    if (this.parts.group.hasLeasedSettings) {
+    if (this.parts.group.hasCurrentSettingsByLease) {
       client.session.secondCheck = 'sure';
       return false;
     }

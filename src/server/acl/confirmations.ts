@@ -12,7 +12,7 @@ import type { AclClient } from './acl-client.js';
 import type { Login } from './login.js';
 
 interface ConfirmationsParts {
-  readonly group: Pick<Group, 'leader' | 'catchUp' | 'status' | 'hasLeasedSettings'>;
+  readonly group: Pick<Group, 'leader' | 'catchUp' | 'status' | 'hasCurrentSettingsByLease'>;
   readonly clock: Pick<Clock, 'every'>;
 }
 
@@ -60,7 +60,7 @@ export class Confirmations {
 
   /** Confirms the login in the background. */
   confirmLater(client: AclClient): void {
-    if (this.parts.group.hasLeasedSettings) return client.session.confirmed();
+    if (this.parts.group.hasCurrentSettingsByLease) return client.session.confirmed();
     this.waiting.set(client, client.session.login);
     void this.confirmWaiting();
   }

@@ -9,7 +9,7 @@ async function startHolder() {
   await leader.command('ACL', 'SETUSER', 'app', 'on', '>old', '~*', '+@all');
   const client = await holder.connect();
   await client.call('GET', 'k');
-  await until(() => holder.group.hasLeasedSettings);
+  await until(() => holder.group.hasCurrentSettingsByLease);
   const revoke = () => leader.command('ACL', 'SETUSER', 'app', 'resetpass', '>new');
   return { cluster, leader, holder, client, revoke };
 }
