@@ -64,7 +64,7 @@ export interface BackupReservation {
    * resolves as soon as later writes can no longer get into the backup, or to null if the node
    * isn't ready. `opened` resolves like openBackup().
    */
-  fix(): Promise<{ readonly opened: Promise<OpenBackup | null> } | null>;
+  capture(): Promise<{ readonly opened: Promise<OpenBackup | null> } | null>;
   /** Ends the reservation. Call it exactly once. */
   end(): void;
 }

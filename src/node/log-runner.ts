@@ -35,8 +35,10 @@ import { Pulse } from './operations/pulse.js';
 import { Touches } from './operations/touches.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import { LeadershipRecorder } from './shared-settings/leadership-recorder.js';
+import { BackupOpener } from './snapshots/backup-opener.js';
 import type { Recovered } from './snapshots/recovery.js';
 import { SnapshotInstaller } from './snapshots/snapshot-installer.js';
+import type { SnapshotOptions } from './snapshots/snapshot-options.js';
 import { Snapshotter } from './snapshots/snapshotter.js';
 import { UndoKeeper, type UndoKeeperOptions } from './snapshots/undo-keeper.js';
 import { Arrivals } from './time/arrivals.js';
@@ -131,9 +133,11 @@ export class LogRunner {
       onDamage: (error) => this.scrubber.found(error),
       onFatal: options.onFatal,
     });
-    this.snapshotter = this.makeSnapshotter();
+    const snapshotOptions = this.makeSnapshotOptions();
+    this.snapshotter = new Snapshotter(snapshotOptions);
     const { driver, snapshotter, undo } = this;
-    this.verifier = new Verifier({ ...parts, ...options, snapshotter, undo });
+    const { viewLimiter } = snapshotter;
+    this.verifier = new Verifier({ ...parts, ...options, snapshotter, viewLimiter, undo });
     this.scrubber = new Scrubber({ ...options, driver, snapshotter });
     parts.scrubber = this.scrubber;
     this.capacity = new CapacityRecorder({
@@ -158,7 +162,9 @@ export class LogRunner {
     parts.sharedSettings.onSettings(() => options.level.settingsChanged(state.machine));
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
-    parts.snapshotter = this.snapshotter;
+    parts.snapshotter = snapshotter;
+    parts.backupOpener = new BackupOpener(snapshotOptions, snapshotter);
+    parts.undo = undo;
     state.onTouch = this.touches.note;
     state.onMiss = this.touches.noteMiss;
     state.replace(recovered.machine);
@@ -171,11 +177,11 @@ export class LogRunner {
     this.driver.schedule();
   }
 
-  private makeSnapshotter(): Snapshotter {
+  private makeSnapshotOptions(): SnapshotOptions {
     const { options } = this;
     const { recovered, clock, logStore, transport, groupId } = options;
     const { state, memory } = options.parts;
-    return new Snapshotter({
+    return {
       groupId,
       driver: this.driver,
       logStore,
@@ -197,7 +203,7 @@ export class LogRunner {
       isWrong: () => state.isWrong,
       logger: options.logger,
       onError: options.onError,
-    });
+    };
   }
 
   private makeRecorder(): LeadershipRecorder {
@@ -264,7 +270,8 @@ export class LogRunner {
       },
       onCheck: () => this.verifier.checkApplied(),
       isHeld: (bytes) =>
-        this.snapshotter.holdsEntry(bytes) || this.verifier.digest.view?.holdsEntry(bytes) === true,
+        this.snapshotter.mustDelayEntry(bytes) ||
+        this.verifier.digest.view?.mustDelayEntry(bytes) === true,
       replayThrough,
       loadedThrough,
     });

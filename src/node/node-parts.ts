@@ -42,7 +42,9 @@ import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import { CurrentUsers } from './shared-settings/current-users.js';
 import { LastLeader } from './shared-settings/last-leader.js';
 import { ReplicatedSettings } from './shared-settings/replicated-settings.js';
+import type { BackupOpener } from './snapshots/backup-opener.js';
 import type { Snapshotter } from './snapshots/snapshotter.js';
+import type { UndoKeeper } from './snapshots/undo-keeper.js';
 import { StateReport } from './state-report.js';
 import type { LogClock } from './time/log-clock.js';
 import { tickMs } from './time/ticker.js';
@@ -113,9 +115,10 @@ export class NodeParts {
   readonly sharedSettings: ReplicatedSettings;
   readonly memory: NodeMemory;
   readonly report: StateReport;
-  /** Null until the node has a log. */
+  // These are null until the node has a log.
   snapshotter: Snapshotter | null = null;
-  /** Null until the node has a log. */
+  backupOpener: BackupOpener | null = null;
+  undo: UndoKeeper | null = null;
   scrubber: Scrubber | null = null;
 
   /** Each part uses only those that are created before it, except in callbacks. */
@@ -388,6 +391,8 @@ export class NodeParts {
       memory: this.memory,
       damage: () => this.scrubber?.damage ?? null,
       snapshotter: () => this.snapshotter,
+      backupOpener: () => this.backupOpener,
+      undo: () => this.undo,
       leases: () => this.leaseReads.report(),
     });
   }

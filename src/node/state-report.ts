@@ -36,10 +36,11 @@ import type { Freshness } from './operations/freshness.js';
 import type { UncertainCounts } from './operations/lost-operations.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import type { LastLeader } from './shared-settings/last-leader.js';
+import type { BackupOpener } from './snapshots/backup-opener.js';
 import { digestOf, type StateDigest } from './snapshots/digest.js';
-import { openBackup, reserveBackup } from './snapshots/open-backup.js';
 import { rebuilt } from './snapshots/recovery.js';
 import { noSnapshots, type Snapshotter } from './snapshots/snapshotter.js';
+import type { UndoKeeper } from './snapshots/undo-keeper.js';
 
 export interface StateReportOptions {
   readonly self: NodeId;
@@ -58,6 +59,8 @@ export interface StateReportOptions {
   readonly leases: () => LeaseReport;
   readonly damage: () => DamageReport | null;
   readonly snapshotter: () => Snapshotter | null;
+  readonly backupOpener: () => BackupOpener | null;
+  readonly undo: () => Pick<UndoKeeper, 'drop'> | null;
   readonly plainTextPeers: () => number;
   readonly secondSecretPeers: () => readonly NodeId[];
   readonly peerRefusals: () => readonly PeerRefusal[];
@@ -239,23 +242,23 @@ export class StateReport implements GroupReport {
   }
 
   async dropUndo(): Promise<boolean> {
-    return this.options.snapshotter()?.dropUndo() ?? true;
+    return this.options.undo()?.drop() ?? true;
   }
 
   async openBackup(): Promise<OpenBackup | null> {
     const { self, clock } = this.options;
-    const snapshotter = this.options.snapshotter();
+    const opener = this.options.backupOpener();
     const { clusterId } = this;
-    if (snapshotter === null || clusterId === null) return null;
-    return openBackup(snapshotter, { self, clusterId, clock });
+    if (opener === null || clusterId === null) return null;
+    return opener.open({ self, clusterId, clock });
   }
 
   reserveBackup(): BackupReservation | null {
     const { self, clock } = this.options;
-    const snapshotter = this.options.snapshotter();
+    const opener = this.options.backupOpener();
     const { clusterId } = this;
-    if (snapshotter === null || clusterId === null) return null;
-    return reserveBackup(snapshotter, { self, clusterId, clock });
+    if (opener === null || clusterId === null) return null;
+    return opener.reserve({ self, clusterId, clock });
   }
 
   digest(): Promise<StateDigest> {

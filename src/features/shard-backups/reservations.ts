@@ -45,14 +45,14 @@ export class Reservations {
    * Starts a backup that contains everything acknowledged before this call, and nothing that is
    * logged after it resolves. The client reads it with TGCACHE BACKUP NEXT.
    */
-  async fix(client: Client): Promise<void> {
+  async capture(client: Client): Promise<void> {
     const { log, transfers } = this.parts;
     await log.catchUp();
     const reserved = this.all.get(client);
     if (reserved === undefined) throw new ShardError('TRYAGAIN this node was not prepared');
-    const fixed = transfers.hasRoomFor(client) ? await reserved.reservation.fix() : null;
-    if (fixed === null) throw new ShardError('TRYAGAIN another snapshot or backup has begun');
-    transfers.begin(client, fixed.opened);
+    const captured = transfers.hasRoomFor(client) ? await reserved.reservation.capture() : null;
+    if (captured === null) throw new ShardError('TRYAGAIN another snapshot or backup has begun');
+    transfers.begin(client, captured.opened);
     // The client may have disconnected while we were waiting.
     if (this.all.get(client) !== reserved) transfers.forget(client);
     this.forget(client);

@@ -71,7 +71,7 @@ async function run(parts: CommandParts, client: Client, step: string) {
     case 'hold':
       return hold.hold(client);
     case 'fix':
-      await reservations.fix(client);
+      await reservations.capture(client);
       parts.securityLog.record('export-started', client, { by: 'shard-backup' });
       return contentsOf(usable(log.known()));
     case 'release':

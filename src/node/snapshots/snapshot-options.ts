@@ -13,10 +13,7 @@ export interface SnapshotOptions {
   readonly driver: RaftDriver;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
-  readonly undo: Pick<
-    UndoKeeper,
-    'stage' | 'copiedBytes' | 'earliest' | 'disputedIndexes' | 'drop'
-  >;
+  readonly undo: Pick<UndoKeeper, 'stage' | 'copiedBytes' | 'earliest' | 'disputedIndexes'>;
   /** Returns the total time spent applying slow entries, such as long scripts. */
   readonly slowMs: () => number;
   readonly space: SnapshotSpaceOptions['space'];

@@ -4,9 +4,7 @@
  */
 
 import type { SnapshotInfo } from '../../group/group-report.js';
-import type { SnapshotSpool } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
-import type { StateView } from '../../statemachine/state-machine.js';
 import { nodeLimits } from '../limits.js';
 import { type Kept, LogCompactor } from './log-compactor.js';
 import { LogGrowth } from './log-growth.js';
@@ -15,8 +13,8 @@ import type { SnapshotOptions } from './snapshot-options.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SnapshotSpace } from './snapshot-space.js';
-import { SpooledView } from './spooled-view.js';
-import { type OpenSnapshot, StoredSnapshots } from './stored-snapshots.js';
+import { StoredSnapshots } from './stored-snapshots.js';
+import { ViewLimiter } from './view-limiter.js';
 
 /** Minimum interval between attempts at a snapshot that would free the disk, if they fail. */
 const spaceRetryMs = 1000;
@@ -33,10 +31,9 @@ export const noSnapshots: SnapshotInfo = {
 };
 
 export class Snapshotter {
-  /** The number of backups and consistency checks that are postponing automatic snapshots. */
-  reservations = 0;
+  /** Consistency checks use it too, because their views share the memory for snapshots. */
+  readonly viewLimiter: ViewLimiter;
   private readonly growth: LogGrowth;
-  private readonly stored: StoredSnapshots;
   private readonly sender: SnapshotSender;
   private readonly compactor: LogCompactor;
   private readonly scheduler: SnapshotScheduler;
@@ -53,14 +50,16 @@ export class Snapshotter {
   private spaceDueMs = Number.NEGATIVE_INFINITY;
   /** Index of the newest snapshot that was received from a leader. */
   private receivedIndex: LogIndex = 0;
+  /** The number of reserve() calls that have not ended yet. */
+  private reservations = 0;
   private stopped = false;
 
   constructor(private readonly options: SnapshotOptions) {
     const { clock, stateBytes, driver, isLoading } = options;
     const growth = new LogGrowth(options);
     this.growth = growth;
-    this.stored = new StoredSnapshots(options);
-    this.sender = new SnapshotSender(options, growth, this.stored);
+    this.viewLimiter = new ViewLimiter(options, growth);
+    this.sender = new SnapshotSender(options, growth, new StoredSnapshots(options));
     this.compactor = new LogCompactor(options, growth, this.sender);
     this.space = new SnapshotSpace({ ...options, snapshotBytes: () => growth.nextSnapshotBytes });
     this.scheduler = new SnapshotScheduler({
@@ -131,9 +130,9 @@ export class Snapshotter {
     };
   }
 
-  /** Returns whether applying an entry would let the snapshot in progress take too much memory. */
-  holdsEntry(entryBytes: number): boolean {
-    return this.current?.view?.holdsEntry(entryBytes) ?? false;
+  /** Returns true if applying the entry now would make the current snapshot's view too large. */
+  mustDelayEntry(entryBytes: number): boolean {
+    return this.current?.view?.mustDelayEntry(entryBytes) ?? false;
   }
 
   /**
@@ -169,6 +168,15 @@ export class Snapshotter {
     if (!this.stopped) this.sender.send(to);
   }
 
+  /**
+   * Postpones automatic snapshots, so that a backup or a consistency check can open a view without
+   * waiting for one. Call the result exactly once to end the reservation.
+   */
+  reserve(): () => void {
+    this.reservations++;
+    return () => void this.reservations--;
+  }
+
   /** Reservations only postpone snapshots up to a limit, so that the log can't fill the disk. */
   private get isReserved(): boolean {
     const { growth } = this;
@@ -192,27 +200,6 @@ export class Snapshotter {
     return this.start().then(() => !this.history.failed && !this.stopped);
   }
 
-  /**
-   * Opens a snapshot that includes everything that was applied before the call, and writes one if
-   * necessary. Returns null if that fails. Call `return` on its chunks if they are not read to the
-   * end.
-   */
-  async open(): Promise<OpenSnapshot | null> {
-    const { driver, snapshotStore, clock } = this.options;
-    const index = driver.core.lastApplied;
-    while (!this.stopped && !this.options.isWrong()) {
-      const meta = await snapshotStore.latest();
-      if (meta !== null && meta.lastIncludedIndex >= index) return this.stored.read(meta);
-      const taken = this.takeNow();
-      if (taken !== null && !(await taken)) return null;
-      if (taken !== null) continue;
-      // The snapshot in progress may have begun before the last entries were applied.
-      await new Promise<void>((resolve) => clock.nextIteration(resolve));
-      await this.saved;
-    }
-    return null;
-  }
-
   /** Like takeNow(), but none of the log before the snapshot stays on the disk. */
   async replaceFiles(): Promise<boolean> {
     const taken = this.takeNow();
@@ -222,29 +209,17 @@ export class Snapshotter {
     return isSaved === true;
   }
 
-  dropUndo(): Promise<boolean> {
-    return this.options.undo.drop();
-  }
-
   get isSaving(): boolean {
     return this.current !== null;
   }
 
-  /**
-   * Like open(), but resolves as soon as the snapshot's index is chosen, so that entries applied
-   * afterward aren't included. Resolves to null if another snapshot is in progress.
-   */
-  async fix(): Promise<{ readonly opened: Promise<OpenSnapshot | null> } | null> {
-    const { driver, clock } = this.options;
-    const { snapshotIndex, lastApplied } = driver.core.status();
-    if (snapshotIndex >= lastApplied) return { opened: this.stored.openAt(snapshotIndex) };
-    const taken = this.takeNow();
-    if (taken === null) return null;
-    // This runs directly after start() has opened the view.
-    const index = await new Promise<LogIndex>((resolve) =>
-      clock.endOfIteration(() => resolve(driver.snapshotMeta().lastIncludedIndex)),
-    );
-    return { opened: taken.then((isSaved) => (isSaved ? this.stored.openAt(index) : null)) };
+  get isStopped(): boolean {
+    return this.stopped;
+  }
+
+  /** Resolves when the newest snapshot that has opened its view is written or has failed. */
+  untilSaved(): Promise<void> {
+    return this.saved;
   }
 
   /** Resolves when the snapshot is written or has failed. */
@@ -281,7 +256,7 @@ export class Snapshotter {
     const meta = driver.snapshotMeta();
     const isWanted = () => meta.lastIncludedIndex >= this.receivedIndex;
     if (!isWanted()) return this.succeeded(current);
-    const view = this.openView();
+    const view = this.viewLimiter.openSnapshotView();
     const changes = this.options.changes();
     const keyspaceBytes = this.options.keyspace().stats.snapshotBytes;
     let compacted: Promise<void> | null = null;
@@ -308,39 +283,6 @@ export class Snapshotter {
   private keptAfter({ leavesSpaceForTail }: SnapshotInProgress): Kept {
     if (this.replacesLog) return 'nothing';
     return leavesSpaceForTail ? 'tail' : 'held entries';
-  }
-
-  private openView(): SpooledView {
-    const { keyspace, snapshotStore, openView, onError } = this.options;
-    const { allocatedBytes } = keyspace().stats;
-    return this.limitViewMemory(openView(), () =>
-      snapshotStore.openSpool(allocatedBytes).catch((error: unknown) => {
-        onError("can't use a temporary file for the snapshot, so it will use more memory", error);
-        return null;
-      }),
-    );
-  }
-
-  /** Keeps a view that has just been opened within the memory plan. */
-  limitViewMemory(view: StateView, openSpool: () => Promise<SnapshotSpool | null>): SpooledView {
-    const { keyspace, clock } = this.options;
-    const { snapshotBytes, cowBytesTotal } = keyspace().stats;
-    const { growth } = this;
-    const { appliedBytes } = growth;
-    return new SpooledView({
-      view,
-      clock,
-      openSpool,
-      // The view keeps large values alive without copying them, so only the log's growth shows that
-      // they are being replaced.
-      changedBytes: () =>
-        Math.max(
-          keyspace().stats.cowBytesTotal - cowBytesTotal,
-          growth.appliedBytes - appliedBytes,
-        ),
-      changedBytesMax: Math.min(this.options.cowBytesMax(), nodeLimits.viewChangedBytesMax),
-      viewBytes: snapshotBytes,
-    });
   }
 
   private succeeded({ sinceMs }: SnapshotInProgress): void {

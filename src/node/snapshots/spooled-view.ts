@@ -52,7 +52,7 @@ export class SpooledView {
    * Returns whether the next entry must wait for the spool. A large one counts in advance, because
    * it could take the view far beyond its limit in one step.
    */
-  holdsEntry(entryBytes: number): boolean {
+  mustDelayEntry(entryBytes: number): boolean {
     this.comingBytes = entryBytes > nodeLimits.spoolLeadBytesMax ? entryBytes : 0;
     this.spoolIfDue();
     return this.isBehind;

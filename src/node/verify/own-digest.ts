@@ -10,12 +10,14 @@ import type { AppliedState } from '../consensus/applied-state.js';
 import { nodeLimits } from '../limits.js';
 import type { Snapshotter } from '../snapshots/snapshotter.js';
 import type { SpooledView } from '../snapshots/spooled-view.js';
+import type { ViewLimiter } from '../snapshots/view-limiter.js';
 import type { Digest } from './verdict.js';
 
 export interface OwnDigestOptions {
   readonly state: Pick<AppliedState, 'machine'>;
   readonly memory: { readonly cowBytesMax: number };
-  readonly snapshotter: Pick<Snapshotter, 'isSaving' | 'reservations' | 'limitViewMemory'>;
+  readonly snapshotter: Pick<Snapshotter, 'isSaving' | 'reserve'>;
+  readonly viewLimiter: Pick<ViewLimiter, 'limit'>;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'nextIteration'>;
 }
 
@@ -64,11 +66,11 @@ export class OwnDigest {
   prepare(forMs: number): boolean {
     const { snapshotter, clock } = this.options;
     this.endReservation?.();
-    snapshotter.reservations++;
+    const release = snapshotter.reserve();
     const cancel = clock.after(forMs, () => this.endReservation?.());
     this.endReservation = () => {
       cancel();
-      snapshotter.reservations--;
+      release();
       this.endReservation = null;
     };
     return this.view === null && this.hasMemory;
@@ -94,7 +96,7 @@ export class OwnDigest {
   }
 
   private async compute(): Promise<string> {
-    const { state, snapshotter } = this.options;
+    const { state, snapshotter, viewLimiter } = this.options;
     if (this.view !== null) throw new Error('it was busy with an earlier check');
     const { last } = this;
     const { machine } = state;
@@ -108,15 +110,15 @@ export class OwnDigest {
       if (chunk !== null) hash.update(chunk);
       return chunk;
     };
-    const view = snapshotter.limitViewMemory({ ...plain, next }, async () => nowhere);
+    const view = viewLimiter.limit({ ...plain, next }, async () => nowhere);
     this.view = view;
-    snapshotter.reservations++;
+    const release = snapshotter.reserve();
     try {
       await this.readSlowly(view);
     } finally {
       await view.close();
       this.view = null;
-      snapshotter.reservations--;
+      release();
     }
     return hash.digest();
   }

@@ -29,6 +29,7 @@ import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Snapshotter } from '../snapshots/snapshotter.js';
 import type { UndoKeeper } from '../snapshots/undo-keeper.js';
+import type { ViewLimiter } from '../snapshots/view-limiter.js';
 import { CheckRound, type DigestAnswer, graceTimeouts } from './check-round.js';
 import { trackDispute } from './disputes.js';
 import { type Mismatch, needsCheck } from './mismatches.js';
@@ -70,6 +71,7 @@ export interface VerifierOptions extends VerifierHost {
   readonly health: Pick<Health, 'verdictChanged' | 'ailment'>;
   readonly memory: { readonly cowBytesMax: number };
   readonly snapshotter: Snapshotter;
+  readonly viewLimiter: ViewLimiter;
   readonly undo: Pick<UndoKeeper, 'keepReplaced' | 'disputeCleared'>;
 }
 

@@ -104,7 +104,7 @@ it('ends with its client, and is refused while others are read', async () => {
 });
 
 it('says why there is none', async () => {
-  vi.spyOn(node.parts.snapshotter!, 'open').mockResolvedValue(null);
+  vi.spyOn(node.parts.backupOpener!, 'openSnapshot').mockResolvedValue(null);
   expect(await ask(client, ...backup('START', 'NEXT'))).toEqual([
     '+OK',
     expect.stringMatching(/^-ERR the snapshot could not be written/),

@@ -11,7 +11,7 @@ async function stalled() {
   const cluster = await startCluster({ set: { 'memory-limit': '512mb' } });
   const { parts } = cluster.leader;
   let isHeld = true;
-  parts.snapshotter!.holdsEntry = () => isHeld;
+  parts.snapshotter!.mustDelayEntry = () => isHeld;
   const resume = () => {
     isHeld = false;
   };

@@ -60,7 +60,6 @@ class World extends DriverWorld {
         copiedBytes: 0,
         disputedIndexes: [],
         earliest: { index: 0, unixMs: 0 },
-        drop: async () => true,
       },
       slowMs: () => this.slowMs,
       transport: this.transport,
@@ -170,7 +169,7 @@ describe('Snapshotter', () => {
   it('a reservation only postpones a snapshot until it is about to stop fitting', async () => {
     const world = new World();
     world.stateBytes = 20 * mib;
-    world.snapshotter.reservations++;
+    world.snapshotter.reserve();
     await world.grow(1, 40);
     for (const [free, isSaving] of [
       [80, false],

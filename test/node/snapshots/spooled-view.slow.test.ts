@@ -143,7 +143,7 @@ it.each([
     changedBytesMax: 8 * MiB,
     viewBytes: 300 * MiB,
   });
-  while (view.holdsEntry(size * MiB)) {
+  while (view.mustDelayEntry(size * MiB)) {
     for (const run of due.splice(0)) run();
     await Promise.resolve();
   }

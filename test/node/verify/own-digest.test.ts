@@ -39,7 +39,8 @@ async function digestOf(chunks: readonly Uint8Array[]) {
   const own = new OwnDigest({
     clock,
     state: { machine: { appliedIndex: 1, keyspace: {}, openSnapshot: () => view } },
-    snapshotter: { isSaving: false, reservations: 0, limitViewMemory },
+    snapshotter: { isSaving: false, reserve: () => () => {} },
+    viewLimiter: { limit: limitViewMemory },
   } as unknown as OwnDigestOptions);
   own.begin({ copiedIndex: 0, copiedFrom: null, wrongIndex: 0 });
   await expect.poll(() => own.last!.found, { interval: 1 }).not.toBeNull();
