@@ -245,6 +245,7 @@ export class LogRunner {
       consensus,
       hooks,
       queue,
+      groupCommit: parts.groupCommit,
       reads,
       sent,
       proposer,

@@ -23,6 +23,7 @@ import { type DetectedMemory, NodeMemory } from './memory/node-memory.js';
 import { backlogBytesMax } from './memory/plan.js';
 import { CurrentStatus } from './operations/current-status.js';
 import { Freshness } from './operations/freshness.js';
+import { GroupCommit } from './operations/group-commit.js';
 import { Hooks } from './operations/hooks.js';
 import { LeaderReadiness } from './operations/leader-readiness.js';
 import { LeaseReads } from './operations/lease-reads.js';
@@ -102,6 +103,7 @@ export class NodeParts {
   readonly holds: Holds;
   readonly executor: ReadExecutor;
   readonly queue: OperationQueue;
+  readonly groupCommit: GroupCommit;
   readonly reads: WaitingReads;
   /** The batches that this node has forwarded to the leader. */
   readonly sent: SentBatches;
@@ -155,6 +157,7 @@ export class NodeParts {
     const { answer, prefetch } = this.executor;
     const later = (run: () => void) => clock.nextIteration(run);
     this.queue = new OperationQueue(new BatchWriter(), answer, prefetch, later);
+    this.groupCommit = new GroupCommit(this.queue);
     this.sent = this.makeSent();
     state.onReplaced(() => this.sent.stateReplaced());
     this.reads = this.makeReads();
@@ -283,6 +286,7 @@ export class NodeParts {
       hooks,
       entryMemory: this.entryMemory,
       queue,
+      groupCommit: this.groupCommit,
       reads,
       sent,
       lost,

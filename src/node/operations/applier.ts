@@ -23,6 +23,7 @@ import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
 import type { LogClock } from '../time/log-clock.js';
+import type { GroupCommit } from './group-commit.js';
 import type { Hooks } from './hooks.js';
 import type { OperationQueue } from './operation-queue.js';
 import type { Proposer } from './proposer.js';
@@ -40,6 +41,7 @@ export interface ApplierOptions {
   readonly state: AppliedState;
   readonly hooks: Pick<Hooks, 'meter' | 'applyingOrigin'>;
   readonly queue: OperationQueue;
+  readonly groupCommit: Pick<GroupCommit, 'committedThrough'>;
   readonly reads: Pick<WaitingReads, 'ready' | 'appliedThrough'>;
   readonly sent: Pick<SentBatches, 'search'>;
   readonly proposer: Pick<Proposer, 'scheduleIterationEnd'>;
@@ -87,9 +89,9 @@ export class Applier implements EntryApplier {
 
   /** A commit lets another batch be in flight. It is proposed before these entries are applied. */
   committed(entries: readonly Entry[]): void {
-    const { entryRecorder, queue, proposer } = this.options;
+    const { entryRecorder, groupCommit, queue, proposer } = this.options;
     entryRecorder.committed(entries);
-    queue.committedThrough(entries[entries.length - 1]!.index);
+    groupCommit.committedThrough(entries[entries.length - 1]!.index);
     if (!queue.forming.isEmpty) proposer.scheduleIterationEnd();
   }
 

@@ -1,5 +1,5 @@
 /**
- * Implements group commit on a busy node: a batch waits briefly for more writes, as with
+ * Extends group commit on a busy node: a batch waits briefly for more writes, as with
  * `commit_delay` in PostgreSQL.
  *
  * An entry costs the leader as much CPU time as a few dozen commands. Clients send their next

@@ -5,7 +5,7 @@
  * Writes wait for the log and reads wait for a ReadIndex round, yet a connection that pipelines
  * both must see them take effect in order. So both share one queue of segments. A segment is either
  * the reads of one event loop iteration, or a batch of writes (batch.ts). The newest batch is still
- * forming: it accepts writes until wantsToEndBatch, and only then joins the queue.
+ * forming: it accepts writes until group-commit.ts ends it, and then joins the queue.
  *
  * - A batch is applied when its entry is committed, and each command is answered as it is applied
  *   (requirements 27, 29).
@@ -14,9 +14,10 @@
  *   proves leadership just as well as a round does.
  * - A read that follows its connection's write in the forming batch joins that batch, and runs
  *   between the batch's commands. Otherwise, `SET k 1`, `GET k`, `SET k 2` would return 2.
- * - The reads of a connection that has used up its time budget wait until it has rested. Other
- *   connections' operations pass them, which is safe because a confirmed read may run at any later
- *   time. Only a batch that may hold the same connection's writes has to wait.
+ * - Confirmed reads may take several iterations to run, and slow clients' reads may be postponed
+ *   (read-slicer.ts).
+ *
+ * The methods are grouped by caller, in the order in which an operation meets them.
  */
 import { assert } from '../../errors.js';
 import type { SessionReadSpec } from '../../group/group.js';
@@ -25,9 +26,8 @@ import type { LogIndex, Term } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import type { BatchWriter } from '../../statemachine/api/entries.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
-import { nodeLimits } from '../limits.js';
 import { type Batch, type BatchFailure, inEntry, type LogPosition } from './batch.js';
-import { DeferredOps, noBatch, type Postpone, type Prefetch } from './deferred-ops.js';
+import { noBatch, type Prefetch } from './deferred-ops.js';
 import {
   type LostReplies,
   putBack,
@@ -36,17 +36,22 @@ import {
   settleAfterStepDown,
 } from './failed-batches.js';
 import { FormingBatch } from './forming-batch.js';
-import { bytesOf, type Execute, ReadSegment, WaitingOperations } from './waiting-operations.js';
+import { ReadSlicer, type ReadSlicerOptions } from './read-slicer.js';
+import {
+  bytesOf,
+  type Execute,
+  noToken,
+  type ReadSegment,
+  type Segment,
+  WaitingOperations,
+} from './waiting-operations.js';
 
-/** Maximum number of emptied read buffers that are kept for reuse. */
-const sparesMax = 4;
-
-const isBatch = (segment: ReadSegment | Batch): segment is Batch => segment.kind === 'batch';
+const isBatch = (segment: Segment): segment is Batch => segment.kind === 'batch';
 
 export class OperationQueue {
   readonly forming: FormingBatch;
   readonly waiting: WaitingOperations;
-  private segments: (ReadSegment | Batch)[] = [];
+  private segments: Segment[] = [];
   /**
    * The segment that new reads join. It is closed when it gets a token, because a round only covers
    * reads that arrived before it began. It is also closed when a batch ends, so that later reads
@@ -60,28 +65,28 @@ export class OperationQueue {
    * and a read may only run once its connection's last write has settled.
    */
   private settled = 0;
-  /** A lower bound on the commit index. Committed batches no longer count as being in flight. */
-  private committedIndex: LogIndex = 0;
-  private readonly spares: DeferredOps[] = [];
-  /** True while the rest of a long run of confirmed reads is scheduled for a later iteration. */
-  private continues = false;
+  private readonly slicer: ReadSlicer;
 
   constructor(
     writer: BatchWriter,
     execute: Execute,
-    private readonly prefetch?: Prefetch,
-    /** Runs a callback after other work has been served. */
-    private readonly later: (run: () => void) => void = (run) => run(),
+    prefetch?: Prefetch,
+    later: ReadSlicerOptions['later'] = (run) => run(),
   ) {
     this.forming = new FormingBatch(writer);
     this.waiting = new WaitingOperations(execute);
+    this.slicer = new ReadSlicer({
+      waiting: this.waiting,
+      prefetch,
+      later,
+      settled: () => this.settled,
+      resume: () => this.runConfirmed(),
+    });
   }
 
-  /** Number of commands in batches that have ended and are not applied yet. */
-  get commandsInFlight(): number {
-    let commands = 0;
-    for (const segment of this.segments) if (segment.kind === 'batch') commands += segment.commands;
-    return commands;
+  /** The segments, oldest first, without the forming batch. */
+  get queued(): readonly Segment[] {
+    return this.segments;
   }
 
   /** Size of the commands of other nodes that are not applied yet. */
@@ -92,34 +97,19 @@ export class OperationQueue {
     return bytes;
   }
 
-  /**
-   * Whether the forming batch should be logged, or sent to the leader, now.
-   *
-   * This is group commit: an entry with many commands costs about as much as one with a few. So
-   * while batches are in flight, the next one keeps growing until it is as large as each of them.
-   * If the maximum number are in flight, it grows until one of them commits.
-   */
-  get wantsToEndBatch(): boolean {
-    if (this.forming.isEmpty) return false;
-    let uncommitted = 0;
-    let unapplied = 0;
-    for (const segment of this.segments) {
-      if (segment.kind !== 'batch') continue;
-      unapplied++;
-      // A batch that was sent to the leader has no position until it is applied.
-      if (segment.isThrough(this.committedIndex)) continue;
-      uncommitted++;
-      if (segment.commands > this.forming.commands) return false;
-    }
-    return (
-      uncommitted < nodeLimits.batchesInFlightMax && unapplied < nodeLimits.batchesUnappliedMax
-    );
-  }
-
   /** True if every accepted operation has been answered. */
   get isEmpty(): boolean {
     return this.segments.length === 0 && this.forming.batch.origins.length === 0;
   }
+
+  /** True while commands that this node logs as the leader wait to be logged or applied. */
+  get hasOwnWrites(): boolean {
+    return (
+      this.forming.hasUnlogged || this.segments.some((each) => isBatch(each) && !each.isForwarded)
+    );
+  }
+
+  // Operations arrive, from WaitingReads and ReplicatedGroup. Proposer adds writes to `forming`.
 
   /**
    * Adds a read. `local` means that the applied state may answer it without a ReadIndex round. This
@@ -159,24 +149,16 @@ export class OperationQueue {
     origin.pending++;
   }
 
-  get hasReadsToConfirm(): boolean {
-    return this.unconfirmed.length > 0;
+  private readsOfThisIteration(): ReadSegment {
+    if (this.formingReads === null) {
+      this.formingReads = this.waiting.newSegment();
+      this.segments.push(this.formingReads);
+      this.unconfirmed.push(this.formingReads);
+    }
+    return this.formingReads;
   }
 
-  /**
-   * Assigns a token to all reads collected since the last call, which its round will confirm.
-   * Returns false if they need no round.
-   */
-  assignToken(token: number, tick = 0): boolean {
-    const gathered = this.unconfirmed;
-    for (const reads of gathered) {
-      reads.token = token;
-      reads.askedTick = tick;
-    }
-    this.unconfirmed = [];
-    this.formingReads = null;
-    return gathered.some((reads) => reads.needsRound);
-  }
+  // Proposer ends the forming batch in one of two ways, or gives up after a step-down.
 
   /**
    * Records the log position of the batch. Null means that the log refused it, and each of its
@@ -206,6 +188,151 @@ export class OperationQueue {
     this.formingReads = null;
     return this.forming.end(nextNumber);
   }
+
+  /** Empties the queue when this node stops being the leader. Some reads are queued again. */
+  failWrites(replies: LostReplies, events: StepDownEvents): void {
+    this.settled = this.forming.batch.number;
+    const segments = [...this.segments, this.endForming(this.settled + 1)];
+    this.segments = [];
+    this.unconfirmed = [];
+    settleAfterStepDown(segments, replies, this, events);
+  }
+
+  // WaitingReads gives each iteration's reads a token, and later runs them or times them out.
+
+  get hasReadsToConfirm(): boolean {
+    return this.unconfirmed.length > 0;
+  }
+
+  /**
+   * Assigns a token to all reads collected since the last call, which its round will confirm.
+   * Returns false if they need no round.
+   */
+  assignToken(token: number, tick = 0): boolean {
+    const gathered = this.unconfirmed;
+    for (const reads of gathered) {
+      reads.token = token;
+      reads.askedTick = tick;
+    }
+    this.unconfirmed = [];
+    this.formingReads = null;
+    return gathered.some((reads) => reads.needsRound);
+  }
+
+  /**
+   * Runs the reads of this token and all earlier ones. The token's round began after all of them
+   * had arrived, so it confirms them all.
+   */
+  confirmThrough(token: number): void {
+    for (const segment of this.segments) {
+      if (segment.kind !== 'reads' || segment.confirmed) continue;
+      if (segment.token === noToken || segment.token > token) break;
+      segment.confirmed = true;
+    }
+    this.runConfirmed();
+  }
+
+  /**
+   * Runs only the reads of this token, for which assignToken() returned false. No round has taken
+   * place, so this proves nothing about earlier tokens.
+   */
+  releaseLocalReads(token: number): void {
+    for (const segment of this.segments) {
+      if (segment.kind === 'reads' && segment.token === token) segment.confirmed = true;
+    }
+    this.runConfirmed();
+  }
+
+  /** The tick at which the oldest unconfirmed reads got their token, or null if there are none. */
+  get oldestAskedTick(): number | null {
+    for (const segment of this.segments) {
+      if (segment.kind !== 'reads' || segment.confirmed) continue;
+      return segment.token === noToken ? null : segment.askedTick;
+    }
+    return null;
+  }
+
+  /**
+   * Fails the unconfirmed reads that got their token before `tick`, without executing them. It only
+   * takes reads from the head of the queue, so that all replies stay in order.
+   */
+  failReads(tick: number, fail: (origin: Origin) => void): void {
+    for (;;) {
+      this.runConfirmed();
+      const [oldest] = this.segments;
+      if (oldest?.kind !== 'reads' || oldest.confirmed) return;
+      if (oldest.token === noToken || oldest.askedTick >= tick) return;
+      this.segments.shift();
+      oldest.ops.run(Number.MAX_SAFE_INTEGER, (ops, at) => {
+        // A deferred reply is not a read and is sent unchanged.
+        if (ops.specAt(at) === null) return this.waiting.run(ops, at);
+        this.waiting.take(ops, at);
+        fail(ops.originAt(at));
+      });
+    }
+  }
+
+  /** Runs a slice of the confirmed reads, and removes the segments that have finished. */
+  private runConfirmed(): void {
+    const hasFinishedSegment = this.slicer.runConfirmedSlice(this.segments);
+    if (!hasFinishedSegment) return;
+    this.segments = this.segments.filter((segment) => {
+      const kept = segment.kind !== 'reads' || !segment.confirmed || segment.ops.size > 0;
+      if (!kept) this.waiting.reuse(segment.ops);
+      return kept;
+    });
+  }
+
+  // Applier calls these for a committed entry. It ends with takeBatch() and walk() for each batch.
+
+  /**
+   * Runs some of the reads that precede the batch of this entry. Returns false if there are more,
+   * which must run in another iteration before the batch is taken.
+   */
+  runBefore(index: LogIndex, term: Term): boolean {
+    const at = this.segments.findIndex(isBatch);
+    if (at <= 0) return true;
+    const batch = this.segments[at] as Batch;
+    if (!batch.isIn(index, term)) return true;
+    return this.slicer.runSliceBefore(batch, this.segments.slice(0, at));
+  }
+
+  /** Returns true if the next batch belongs to this entry and may take long to apply. */
+  mayTakeLong(index: LogIndex, term: Term): boolean {
+    const batch = this.segments.find(isBatch);
+    return batch?.mayTakeLong === true && batch.isIn(index, term);
+  }
+
+  /**
+   * Removes and returns the batch of this entry if it is the next one. Runs the reads before it.
+   * Returns null if the next batch belongs to another entry.
+   */
+  takeBatch(index: LogIndex, term: Term): Batch | null {
+    const at = this.segments.findIndex(isBatch);
+    if (at < 0) return null;
+    const batch = this.segments[at] as Batch;
+    if (!batch.isIn(index, term)) return null;
+    const before = this.segments.splice(0, at + 1);
+    if (at === 0) return batch;
+    const postponed = this.slicer.runAllBefore(batch, before.slice(0, at) as ReadSegment[]);
+    if (postponed.length > 0) this.segments = [...postponed, ...this.segments];
+    return batch;
+  }
+
+  /** Answers a batch that takeBatch() has returned. See Batch.walk() for `command`. */
+  walk(batch: Batch, command: (origin: Origin | null) => void): void {
+    batch.walk(command, this.waiting.run);
+    this.settle(batch);
+    this.settleFailed();
+    this.runConfirmed();
+  }
+
+  private settle({ number }: Batch): void {
+    assert(number === this.settled + 1, 'batches are not settled in their order');
+    this.settled = number;
+  }
+
+  // SentBatches reports forwarded writes that won't be applied here in their turn.
 
   /** Replaces a write of a sent batch, which will not be logged, by its reply. */
   refuseWrite(sent: Batch, at: number, reply: Uint8Array): void {
@@ -268,206 +395,4 @@ export class OperationQueue {
       this.settle(batch);
     }
   }
-
-  private settle({ number }: Batch): void {
-    assert(number === this.settled + 1, 'batches are not settled in their order');
-    this.settled = number;
-  }
-
-  committedThrough(index: LogIndex): void {
-    this.committedIndex = index;
-  }
-
-  /** Runs the reads of this token, which need no round. */
-  confirm(token: number): void {
-    for (const segment of this.segments) {
-      if (segment.kind === 'reads' && segment.token === token) segment.confirmed = true;
-    }
-    this.runConfirmed();
-  }
-
-  /**
-   * Runs the reads of this token and all earlier ones. The token's round began after all of them
-   * had arrived, so it confirms them all.
-   */
-  confirmThrough(token: number): void {
-    for (const segment of this.segments) {
-      if (segment.kind !== 'reads' || segment.confirmed) continue;
-      if (segment.token === 0 || segment.token > token) break;
-      segment.confirmed = true;
-    }
-    this.runConfirmed();
-  }
-
-  /** The tick at which the oldest unconfirmed reads got their token, or null if there are none. */
-  get oldestAskedTick(): number | null {
-    for (const segment of this.segments) {
-      if (segment.kind !== 'reads' || segment.confirmed) continue;
-      return segment.token === 0 ? null : segment.askedTick;
-    }
-    return null;
-  }
-
-  /**
-   * Fails the unconfirmed reads that got their token before `tick`, without executing them. It only
-   * takes reads from the head of the queue, so that all replies stay in order.
-   */
-  failReads(tick: number, fail: (origin: Origin) => void): void {
-    for (;;) {
-      this.runConfirmed();
-      const [oldest] = this.segments;
-      if (oldest?.kind !== 'reads' || oldest.confirmed) return;
-      if (oldest.token === 0 || oldest.askedTick >= tick) return;
-      this.segments.shift();
-      oldest.ops.run(Number.MAX_SAFE_INTEGER, (ops, at) => {
-        // A deferred reply is not a read and is sent unchanged.
-        if (ops.specAt(at) === null) return this.waiting.run(ops, at);
-        this.waiting.take(ops, at);
-        fail(ops.originAt(at));
-      });
-    }
-  }
-
-  /** True while commands that this node logs as the leader wait to be logged or applied. */
-  get hasOwnWrites(): boolean {
-    return (
-      this.forming.hasUnlogged || this.segments.some((each) => isBatch(each) && !each.isForwarded)
-    );
-  }
-
-  /**
-   * Runs some of the reads that precede the batch of this entry. Returns false if there are more,
-   * which must run in another iteration before the batch is taken.
-   */
-  runBefore(index: LogIndex, term: Term): boolean {
-    const at = this.segments.findIndex(isBatch);
-    if (at <= 0) return true;
-    const batch = this.segments[at] as Batch;
-    if (!batch.isIn(index, term)) return true;
-    let left: number = nodeLimits.readsPerIterationMax;
-    for (const { ops } of this.segments.slice(0, at)) {
-      left -= this.runSome(ops, left);
-      if (ops.size > 0 && ops.hasLeft((origin) => !mayPass(batch, origin))) return false;
-    }
-    return true;
-  }
-
-  /** Runs up to about `countMax` operations and returns their number. */
-  private runSome(ops: DeferredOps, countMax: number): number {
-    const before = ops.size;
-    ops.run(this.settled, this.waiting.run, this.prefetch, countMax, this.postpone);
-    return before - ops.size;
-  }
-
-  private readonly postpone: Postpone = (origin) => {
-    origin.time!.whenRested(this.runRested);
-    return true;
-  };
-
-  private readonly runRested = () => this.runConfirmed();
-
-  /** Returns true if the next batch belongs to this entry and may take long to apply. */
-  mayTakeLong(index: LogIndex, term: Term): boolean {
-    const batch = this.segments.find(isBatch);
-    return batch?.mayTakeLong === true && batch.isIn(index, term);
-  }
-
-  /**
-   * Removes and returns the batch of this entry if it is the next one. Runs the reads before it.
-   * Returns null if the next batch belongs to another entry.
-   */
-  takeBatch(index: LogIndex, term: Term): Batch | null {
-    const at = this.segments.findIndex(isBatch);
-    if (at < 0) return null;
-    const batch = this.segments[at] as Batch;
-    if (!batch.isIn(index, term)) return null;
-    const before = this.segments.splice(0, at + 1);
-    if (at > 0) this.runAhead(before.slice(0, at) as ReadSegment[], batch);
-    return batch;
-  }
-
-  /** Runs the reads that were ahead of a batch, and requeues those that are postponed. */
-  private runAhead(segments: readonly ReadSegment[], batch: Batch): void {
-    const postpone: Postpone = (origin) => mayPass(batch, origin) && this.postpone(origin);
-    const passed = segments.filter((reads) => {
-      const { ops } = reads;
-      reads.confirmed = true;
-      if (!ops.run(this.settled, this.waiting.run, this.prefetch, undefined, postpone)) {
-        assert(!ops.hasLeft((_, after) => after > this.settled), 'a read waits for a later batch');
-        return true;
-      }
-      this.reuse(ops);
-      return false;
-    });
-    if (passed.length > 0) this.segments = [...passed, ...this.segments];
-  }
-
-  /** Answers a batch that takeBatch() has returned. See Batch.walk() for `command`. */
-  walk(batch: Batch, command: (origin: Origin | null) => void): void {
-    batch.walk(command, this.waiting.run);
-    this.settle(batch);
-    this.settleFailed();
-    this.runConfirmed();
-  }
-
-  /** Empties the queue when this node stops being the leader. Some reads are queued again. */
-  failWrites(replies: LostReplies, events: StepDownEvents): void {
-    this.settled = this.forming.batch.number;
-    const segments = [...this.segments, this.endForming(this.settled + 1)];
-    this.segments = [];
-    this.unconfirmed = [];
-    settleAfterStepDown(segments, replies, this, events);
-  }
-
-  private readsOfThisIteration(): ReadSegment {
-    if (this.formingReads === null) {
-      this.formingReads = new ReadSegment(this.spares.pop() ?? new DeferredOps());
-      this.segments.push(this.formingReads);
-      this.unconfirmed.push(this.formingReads);
-    }
-    return this.formingReads;
-  }
-
-  /**
-   * Runs confirmed reads in order, and stops at the first unconfirmed segment. A later segment may
-   * already be confirmed, but it could overtake a read on the same connection.
-   */
-  private runConfirmed(): void {
-    let finished = false;
-    let left: number = nodeLimits.readsPerIterationMax;
-    for (const segment of this.segments) {
-      if (segment.kind !== 'reads') continue;
-      if (!segment.confirmed || left <= 0) break;
-      left -= this.runSome(segment.ops, left);
-      if (segment.ops.size === 0) finished = true;
-    }
-    if (left <= 0) this.resumeLater();
-    if (!finished) return;
-    this.segments = this.segments.filter((segment) => {
-      const kept = segment.kind !== 'reads' || !segment.confirmed || segment.ops.size > 0;
-      if (!kept) this.reuse(segment.ops);
-      return kept;
-    });
-  }
-
-  private resumeLater(): void {
-    if (this.continues) return;
-    this.continues = true;
-    this.later(() => {
-      this.continues = false;
-      this.runConfirmed();
-    });
-  }
-
-  private reuse(ops: DeferredOps): void {
-    if (this.spares.length < sparesMax) this.spares.push(ops.emptied());
-  }
-}
-
-/**
- * Returns true if the batch may be applied before this origin's postponed reads, because the origin
- * has no write in this batch or a later one.
- */
-function mayPass(batch: Batch, origin: Origin): boolean {
-  return origin.lastWrite < batch.number;
 }

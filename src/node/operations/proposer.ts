@@ -20,6 +20,7 @@ import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ReceivedCommands } from './batch.js';
 import { BatchDelay } from './batch-delay.js';
+import type { GroupCommit } from './group-commit.js';
 import type { Hooks } from './hooks.js';
 import { lostReplies, type UncertainCounts } from './lost-operations.js';
 import type { OperationQueue } from './operation-queue.js';
@@ -35,6 +36,7 @@ export interface ProposerOptions {
   readonly hooks: Pick<Hooks, 'triggers'>;
   readonly entryMemory: EntryMemory;
   readonly queue: OperationQueue;
+  readonly groupCommit: GroupCommit;
   readonly reads: WaitingReads;
   readonly sent: SentBatches;
   readonly lost: Pick<UncertainCounts, 'note'>;
@@ -148,9 +150,13 @@ export class Proposer {
 
   private endIteration(): void {
     const { queue, reads, delay } = this;
+    const { groupCommit } = this.options;
     this.iterationWillEnd = false;
     reads.readBatch.run();
-    if (queue.wantsToEndBatch && !delay.holds(queue.forming.commands, queue.commandsInFlight)) {
+    if (
+      groupCommit.wantsToEndBatch &&
+      !delay.holds(queue.forming.commands, groupCommit.commandsInFlight)
+    ) {
       if (queue.forming.hasUnsent) this.sendBatch();
       else this.proposeBatch();
     }

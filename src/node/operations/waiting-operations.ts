@@ -1,9 +1,18 @@
-/** Counts the reads and replies that wait in the queue, and runs each when its turn has come. */
+/** Stores and counts the reads and replies that wait in the queue, and runs each in its turn. */
 import { assert } from '../../errors.js';
 import type { Origin } from '../../group/origin.js';
 import { Args } from '../../resp/args.js';
 import { nodeLimits } from '../limits.js';
-import type { DeferredOps } from './deferred-ops.js';
+import type { Batch } from './batch.js';
+import { DeferredOps } from './deferred-ops.js';
+
+/** The token of reads whose iteration hasn't ended yet. Real tokens are positive. */
+export const noToken = 0;
+/** Maximum number of emptied read buffers that are kept for reuse. */
+const sparesMax = 4;
+
+/** An element of the OperationQueue. */
+export type Segment = ReadSegment | Batch;
 
 /** Runs one waiting operation and writes its reply. */
 export type Execute = (ops: DeferredOps, at: number, args: Args) => void;
@@ -11,8 +20,8 @@ export type Execute = (ops: DeferredOps, at: number, args: Args) => void;
 /** Reads that arrived in one event loop iteration, and replies that must wait for earlier ones. */
 export class ReadSegment {
   readonly kind = 'reads';
-  /** Identifies the ReadIndex round for these reads. It is 0 until their iteration ends. */
-  token = 0;
+  /** Identifies the ReadIndex round for these reads. */
+  token = noToken;
   /** The tick at which the token was assigned. On a follower, these reads' timeout starts then. */
   askedTick = 0;
   confirmed = false;
@@ -26,6 +35,7 @@ export class WaitingOperations {
   count = 0;
   bytes = 0;
   private readonly args = new Args();
+  private readonly spares: DeferredOps[] = [];
 
   constructor(private readonly execute: Execute) {}
 
@@ -33,6 +43,15 @@ export class WaitingOperations {
   get isFull(): boolean {
     const { pendingReadsMax, pendingReadBytesMax } = nodeLimits;
     return this.count >= pendingReadsMax || this.bytes >= pendingReadBytesMax;
+  }
+
+  newSegment(): ReadSegment {
+    return new ReadSegment(this.spares.pop() ?? new DeferredOps());
+  }
+
+  /** Keeps the buffer of a finished segment for a new one. */
+  reuse(ops: DeferredOps): void {
+    if (this.spares.length < sparesMax) this.spares.push(ops.emptied());
   }
 
   add(bytes: number): void {

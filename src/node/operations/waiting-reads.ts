@@ -142,7 +142,7 @@ export class WaitingReads {
     const index = this.neededIndex;
     this.neededIndex = 0;
     if (!needsRound) {
-      if (index <= this.appliedIndex) queue.confirm(token);
+      if (index <= this.appliedIndex) queue.releaseLocalReads(token);
       else this.local.push({ token, index });
       return;
     }
@@ -178,7 +178,7 @@ export class WaitingReads {
     if (this.local.length > 0) {
       const { reached, left } = split(this.local, index);
       this.local = left;
-      for (const { token } of reached) queue.confirm(token);
+      for (const { token } of reached) queue.releaseLocalReads(token);
     }
   }
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Origin } from '../../../src/group/origin.js';
 import { nodeLimits } from '../../../src/node/limits.js';
+import { GroupCommit } from '../../../src/node/operations/group-commit.js';
 import { OperationQueue } from '../../../src/node/operations/operation-queue.js';
 import type { Execute } from '../../../src/node/operations/waiting-operations.js';
 import type { Args } from '../../../src/resp/args.js';
@@ -33,6 +34,7 @@ class World {
   /** Groups of keys that were prefetched together. */
   readonly announced: string[][] = [];
   readonly queue: OperationQueue;
+  readonly groupCommit: GroupCommit;
   /** Work for the next iteration. */
   private later: (() => void) | null = null;
   private nextIndex = 10;
@@ -51,6 +53,7 @@ class World {
     this.queue = new OperationQueue(new BatchWriter(), execute, announce, (run) => {
       this.later = run;
     });
+    this.groupCommit = new GroupCommit(this.queue);
   }
 
   /** Runs the work for the next iteration. Returns false if there was none. */
@@ -150,7 +153,7 @@ describe('OperationQueue', () => {
       const positions: Position[] = [];
       while (positions.length < batchesMax) {
         world.queue.forming.pushWrite(new TestOrigin('a'), write, argsOf('set', 'k', 'v'));
-        if (!world.queue.wantsToEndBatch) break;
+        if (!world.groupCommit.wantsToEndBatch) break;
         positions.push(world.propose());
       }
       return positions;
@@ -158,11 +161,11 @@ describe('OperationQueue', () => {
 
     it('while enough batches are on their way to the disks', () => {
       const world = new World();
-      expect(world.queue.wantsToEndBatch).toBe(false);
+      expect(world.groupCommit.wantsToEndBatch).toBe(false);
       const positions = fill(world, 100);
       expect(positions).toHaveLength(nodeLimits.batchesInFlightMax);
-      world.queue.committedThrough(positions[0]!.index);
-      expect(world.queue.wantsToEndBatch).toBe(true);
+      world.groupCommit.committedThrough(positions[0]!.index);
+      expect(world.groupCommit.wantsToEndBatch).toBe(true);
     });
 
     it('until they are as many as those of each batch on its way', () => {
@@ -177,15 +180,15 @@ describe('OperationQueue', () => {
       const wanted: boolean[] = [];
       for (let commands = 1; commands <= 3; commands++) {
         push();
-        wanted.push(world.queue.wantsToEndBatch);
+        wanted.push(world.groupCommit.wantsToEndBatch);
       }
       expect(wanted).toEqual([false, false, true]);
       world.propose();
       push();
-      world.queue.committedThrough(positions[1]!.index);
-      expect(world.queue.wantsToEndBatch).toBe(false);
-      world.queue.committedThrough(positions[1]!.index + 1);
-      expect(world.queue.wantsToEndBatch).toBe(true);
+      world.groupCommit.committedThrough(positions[1]!.index);
+      expect(world.groupCommit.wantsToEndBatch).toBe(false);
+      world.groupCommit.committedThrough(positions[1]!.index + 1);
+      expect(world.groupCommit.wantsToEndBatch).toBe(true);
     });
 
     it('while enough batches wait to be applied', () => {
@@ -193,11 +196,11 @@ describe('OperationQueue', () => {
       const positions: Position[] = [];
       for (let more = fill(world, 1); more.length > 0; more = fill(world, 1)) {
         positions.push(...more);
-        world.queue.committedThrough(positions.at(-1)!.index);
+        world.groupCommit.committedThrough(positions.at(-1)!.index);
       }
       expect(positions).toHaveLength(nodeLimits.batchesUnappliedMax);
       world.commit(positions[0]!);
-      expect(world.queue.wantsToEndBatch).toBe(true);
+      expect(world.groupCommit.wantsToEndBatch).toBe(true);
     });
 
     it('and no longer when all that was on its way has failed', () => {
@@ -227,9 +230,9 @@ describe('OperationQueue', () => {
     expect(world.queue.assignToken(1)).toBe(true);
     world.queue.pushReply(a, Buffer.from('+PONG'));
     expect(world.queue.assignToken(2)).toBe(false);
-    world.queue.confirm(2);
+    world.queue.releaseLocalReads(2);
     expect(world.events).toEqual([]);
-    world.queue.confirm(1);
+    world.queue.releaseLocalReads(1);
     expect(world.events).toEqual(['a read k', 'a reply +PONG']);
   });
 
@@ -253,7 +256,7 @@ describe('OperationQueue', () => {
       const keys = Array.from({ length: 12 * token }, (_, at) => `${token}.${at}`);
       for (const key of keys) world.queue.pushRead(a, read, argsOf('GET', key));
       world.queue.assignToken(token);
-      world.queue.confirm(token);
+      world.queue.releaseLocalReads(token);
       expect(world.announced.flat()).toEqual(keys);
       expect(Math.max(...world.announced.map((together) => together.length))).toBeLessThan(17);
       expect(world.events).toEqual(['a reply +PONG', ...keys.map((key) => `a read ${key}`)]);
@@ -332,7 +335,7 @@ describe('OperationQueue', () => {
     world.queue.pushRead(a, read, argsOf('GET', 'x'));
     world.queue.pushRead(b, read, argsOf('GET', 'y'));
     world.queue.assignToken(7);
-    world.queue.confirm(7);
+    world.queue.releaseLocalReads(7);
     expect(world.events).toEqual(['b read y']);
     world.commit(position);
     expect(world.events).toEqual(['b read y', 'apply 10.0', 'a read x']);
@@ -437,7 +440,7 @@ describe('OperationQueue', () => {
       world.queue.forming.pushWrite(a, write, argsOf('SET', 'k', value));
       world.refuse();
       world.queue.assignToken(Number(value));
-      world.queue.confirm(Number(value));
+      world.queue.releaseLocalReads(Number(value));
     }
     world.queue.forming.pushWrite(a, write, argsOf('SET', 'k', '3'));
     world.commit(world.propose());
@@ -460,7 +463,7 @@ describe('OperationQueue', () => {
     expect(world.events).toEqual([]);
     expect([a.pending, b.pending]).toEqual([4, 2]);
     world.queue.assignToken(1);
-    world.queue.confirm(1);
+    world.queue.releaseLocalReads(1);
     expect(world.events).toEqual(['b read first']);
     world.queue.forming.pushWrite(a, write, argsOf('SET', 'x', '2'));
     const after = world.propose();
@@ -486,7 +489,7 @@ describe('OperationQueue', () => {
     world.queue.pushRead(new TestOrigin('a'), read, parser.args);
     expect([world.queue.waiting.count, world.queue.waiting.bytes]).toEqual([1, 4]);
     world.queue.assignToken(1);
-    world.queue.confirm(1);
+    world.queue.releaseLocalReads(1);
     expect([world.queue.waiting.count, world.queue.waiting.bytes]).toEqual([0, 0]);
   });
 });
