@@ -26,6 +26,7 @@ import type { ClientScheduler } from './clients/client-scheduler.js';
 import { hashImportSpec } from './clients/fieldsets.js';
 import type { LargeWrites } from './clients/large-writes.js';
 import type { Maintenance } from './clients/maintenance.js';
+import type { Redirects } from './clients/redirects.js';
 import type { Session } from './clients/session.js';
 import { hasLongKey, keyTooLong, resolve, unknownCommand } from './command-checks.js';
 import type { AnySpec, CommandTable } from './command-table.js';
@@ -57,6 +58,7 @@ export interface DispatcherParts {
   readonly monitors: Monitors;
   readonly pause: ClientPause;
   readonly maintenance: Maintenance;
+  readonly redirects: Pick<Redirects, 'recordMoved'>;
   readonly clientScheduler: ClientScheduler;
   readonly extensions: Extensions;
   readonly faults: Pick<Faults, 'report'>;
@@ -365,7 +367,7 @@ export class Dispatcher {
   }
 
   private textOf(refusal: Refusal, client: Client, spec: AnySpec, args: Args): string {
-    if (refusal === 'not-leader') client.redirected(this.parts.clock.monotonicMs());
+    if (refusal === 'not-leader') this.parts.redirects.recordMoved(client);
     return refusalText(refusal, seenBy(client, this.parts.group), spec, args);
   }
 

@@ -28,6 +28,7 @@ import { LargeWrites } from './clients/large-writes.js';
 import { Maintenance } from './clients/maintenance.js';
 import { ClientsBudget } from './clients/memory/budget.js';
 import { whenApplied } from './clients/memory/leader-backlog.js';
+import { Redirects } from './clients/redirects.js';
 import { Senders } from './clients/senders.js';
 import { StreamedReplies } from './clients/streamed-replies.js';
 import { ClusterMap } from './cluster-map.js';
@@ -222,6 +223,7 @@ function createParts(options: ServerOptions) {
   const pause = new ClientPause(clock, clientScheduler, report);
   const largeWrites = new LargeWrites(clock);
   const maintenance = new Maintenance({ group, clock, clients, tracking, live });
+  const redirects = new Redirects({ group, clock, live, maintenance });
   const describe = (client: Client) => describeClient(client, tracking, clock.wallMs());
   const acl = new Acl({
     nodeId,
@@ -252,6 +254,7 @@ function createParts(options: ServerOptions) {
     monitors,
     pause,
     maintenance,
+    redirects,
     clientScheduler,
     faults,
   });
@@ -264,7 +267,7 @@ function createParts(options: ServerOptions) {
     acl,
     dispatcher,
     clientScheduler,
-    maintenance,
+    redirects,
     budget,
     stats,
     senders,

@@ -9,7 +9,6 @@
 
 import { assert } from '../../errors.js';
 import type { Group, Refusal, SessionReadSpec } from '../../group/group.js';
-import { canReach } from '../../group/nodes.js';
 import type { Origin, ReadTracker } from '../../group/origin.js';
 import { noAuth, usersChanging } from '../../group/refusals.js';
 import { withoutMapping } from '../../net/host-port.js';
@@ -73,17 +72,14 @@ export interface ClientParts {
   /** Measures how long clients wait for replies. `forget` drops a client's current measurement. */
   readonly answerTimes: { forget(client: Client): void };
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
-  readonly live: Pick<
-    LiveSettings,
-    'normalOutput' | 'pubsubOutput' | 'followerWrites' | 'isStandalone'
-  >;
+  readonly live: Pick<LiveSettings, 'normalOutput' | 'pubsubOutput'>;
   readonly stats: { commands: number; outputDisconnections: number; noteError(text: string): void };
   readonly acl: {
     readonly openLogin: Login;
     refusal(client: Client, spec: SpecBase, args: Args): string | null;
     queuedRefusal(client: Client, args: Args): string | null;
   };
-  readonly maintenance: { forwardsToLeader(client: Client): boolean };
+  readonly redirects: { shouldForward(client: Client): boolean };
   readonly extensions: { readonly router: { movedWithTls(error: string): string } | null };
   readonly activeClients: { add(client: Client): void };
   readonly senders: { add(client: Client): number };
@@ -93,8 +89,6 @@ export interface ClientParts {
 }
 
 const noArgs = new Args();
-/** Maximum time in milliseconds that a client takes to follow MOVED. */
-const followMovedMsMax = 1000;
 
 export class Client implements Origin, Subscriber, Recipient {
   /** The address without the port, so that it is the same for all clients on one machine. */
@@ -158,8 +152,6 @@ export class Client implements Origin, Subscriber, Recipient {
   private awaited: AwaitedExec | null = null;
   /** True from beginLocalReply() to endLocalReply(). */
   private isReplyLocal = false;
-  /** Monotonic time in milliseconds of the first MOVED; null if there was none. */
-  private redirectedAtMs: number | null = null;
   /**
    * Caches the number by which the key history identifies this client (senders.ts), with the user
    * and client name that it was issued for.
@@ -403,30 +395,8 @@ export class Client implements Origin, Subscriber, Recipient {
     this.scheduleFlush();
   }
 
-  /**
-   * By default, only connections that have sent READONLY receive MOVED, because only cluster-mode
-   * clients send it. With `follower-writes redirect`, other connections receive MOVED too. Commands
-   * are always forwarded with `cluster-enabled no`.
-   */
   forwardsToLeader(): boolean {
-    const { group, live, maintenance } = this.parts;
-    if (this.goesToLeader || live.isStandalone) return true;
-    const leader = group.leader();
-    if (leader !== null && !canReach(this, leader)) return true;
-    if (this.stale) return false;
-    return live.followerWrites === 'auto' || maintenance.forwardsToLeader(this);
-  }
-
-  /**
-   * Called when a command is answered with MOVED. A client that still sends commands here after a
-   * second does not follow it. Its connection is closed, so that it looks for the leader again, for
-   * example through Sentinel. Clients that sent READONLY do follow, and may come back with an
-   * outdated map.
-   */
-  redirected(nowMs: number): void {
-    if (this.stale) return;
-    if (this.redirectedAtMs === null) this.redirectedAtMs = nowMs;
-    else if (nowMs - this.redirectedAtMs >= followMovedMsMax) this.finish();
+    return this.parts.redirects.shouldForward(this);
   }
 
   get isGone(): boolean {

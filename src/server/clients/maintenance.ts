@@ -223,7 +223,7 @@ export class Maintenance {
       if (live.followerWrites === 'forward') return;
       for (const client of clients.values()) {
         // Clients that accept stale reads can continue to read here.
-        if (!client.stale && this.canLeave(client)) this.leaving.add(client);
+        if (!client.session.readOnly && this.canLeave(client)) this.leaving.add(client);
       }
       this.tick();
     }

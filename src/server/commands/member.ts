@@ -99,7 +99,7 @@ function transfer(
 
 /** Lists the members. After READONLY, nodes that are not the leader answer too. */
 function list(parts: MemberCommandParts, client: Client, args: Args, reply: ReplySink): void {
-  const rows = parts.membership.list(client.stale);
+  const rows = parts.membership.list(client.session.readOnly);
   if (typeof rows === 'string') return refuse(parts, rows, args, reply);
   writeValue(reply, rows.map(fieldsOfRow));
 }

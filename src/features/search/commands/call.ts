@@ -127,7 +127,7 @@ class ReadBarrier implements Origin {
   constructor(private readonly client: Client) {
     this.lastWrite = client.lastWrite;
     this.seenIndex = client.seenIndex;
-    this.stale = client.stale;
+    this.stale = client.session.readOnly;
   }
 
   /** A provisional login may have been revoked while the read was waiting. */
