@@ -15,7 +15,6 @@ import {
 } from '../../group/shared-settings.js';
 import type { Clock, Random } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
 import { fullName } from '../../statemachine/api/specs.js';
 import { serverLimits } from '../limits.js';
 import { AclChanges, type AclOutcome, type ChangeRoute } from './acl-changes.js';
@@ -381,15 +380,6 @@ export class Acl {
     if (client.session.user.unrestricted) return null;
     const denial = this.check(client, spec, args);
     return denial === null ? null : execDenialText(denial);
-  }
-
-  /** Checks all queued commands of an EXEC that had to wait, using its arguments. */
-  queuedRefusal(client: AclClient, args: Args): string | null {
-    let refusal: string | null = null;
-    forEachQueued(args, (opcode, queued) => {
-      refusal ??= this.execRefusal(client, specByOpcode(opcode), queued);
-    });
-    return refusal;
   }
 
   private check(client: AclClient, spec: CheckedSpec, args: Args): Denial | null {

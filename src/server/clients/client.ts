@@ -10,17 +10,15 @@
 import { assert } from '../../errors.js';
 import type { Group, Refusal, SessionReadSpec } from '../../group/group.js';
 import type { Origin, ReadTracker } from '../../group/origin.js';
-import { noAuth, usersChanging } from '../../group/refusals.js';
 import { withoutMapping } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import type { Push } from '../../resp/push.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { isExec } from '../../statemachine/api/commands.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from '../acl/login.js';
-import { hasOldRights } from '../acl/script-rights.js';
+import { type PermissionChecks, recheckCommand, recheckForwarded } from '../acl/rechecks.js';
 import type { User } from '../acl/user.js';
 import type { Faults } from '../faults.js';
 import { serverLimits } from '../limits.js';
@@ -74,11 +72,7 @@ export interface ClientParts {
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
   readonly live: Pick<LiveSettings, 'normalOutput' | 'pubsubOutput'>;
   readonly stats: { commands: number; outputDisconnections: number; noteError(text: string): void };
-  readonly acl: {
-    readonly openLogin: Login;
-    refusal(client: Client, spec: SpecBase, args: Args): string | null;
-    queuedRefusal(client: Client, args: Args): string | null;
-  };
+  readonly acl: PermissionChecks & { readonly openLogin: Login };
   readonly redirects: { shouldForward(client: Client): boolean };
   readonly extensions: { readonly router: { movedWithTls(error: string): string } | null };
   readonly activeClients: { add(client: Client): void };
@@ -413,22 +407,11 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   denied(spec: SpecBase, args: Args): string | null {
-    if (!this.isAuthenticated) return noAuth;
-    const { user } = this.session;
-    const refusal = user.unrestricted ? null : this.refusalOf(spec, args);
-    return refusal ?? (hasOldRights(user, spec, args) ? usersChanging : null);
-  }
-
-  private refusalOf(spec: SpecBase, args: Args): string | null {
-    const { acl } = this.parts;
-    return isExec(spec) ? acl.queuedRefusal(this, args) : acl.refusal(this, spec, args);
+    return recheckCommand(this.parts.acl, this, spec, args);
   }
 
   deniedSince(index: number, spec: SpecBase, args: Args): string | null {
-    if (this.session.user.changedIndex <= index) return null;
-    // A script, even one in a transaction, was submitted with a copy of its user's permissions.
-    // That copy may now be outdated, so ask the client to retry.
-    return spec.group === 'scripting' || isExec(spec) ? usersChanging : this.denied(spec, args);
+    return recheckForwarded(this, index, spec, args);
   }
 
   /** Undoes a transaction's SELECT, HELLO and subscriptions, because EXEC had no effect. */
