@@ -20,6 +20,7 @@ import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api
 import type { Acl } from './acl/acl.js';
 import { provisionalRefusal } from './acl/provisional.js';
 import { withRights } from './acl/script-rights.js';
+import { undoExecution } from './clients/awaited-exec.js';
 import type { Client, Stall } from './clients/client.js';
 import type { ClientPause } from './clients/client-pause.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
@@ -237,7 +238,7 @@ export class Dispatcher {
     if (spec.name === 'exec') {
       // A pending WATCH would otherwise be recorded after the end of the transaction.
       if (session.watchMissing && client.pending > 0) return 'drain';
-      client.undoExecution();
+      undoExecution(client);
       session.endTransaction();
       this.parts.usage.rejected(spec);
       return this.replyError(client, error);
@@ -333,14 +334,14 @@ export class Dispatcher {
       if (this.mayWait(client, refusal)) return 'wait';
       this.refusedPipelines.add(client, args);
     }
-    client.undoExecution();
+    undoExecution(client);
     this.parts.usage.rejected(spec);
     return this.replyError(client, this.textOf(refusal, client, spec, args));
   }
 
   /** Closes the connection after the error, so that the client looks for another node. */
   private sendAway(client: Client, spec: AnySpec, args: Args, why: Refusal): null {
-    client.undoExecution();
+    undoExecution(client);
     this.parts.usage.rejected(spec);
     client.replyError(this.textOf(why, client, spec, args));
     client.finish();
@@ -476,7 +477,7 @@ export class Dispatcher {
     if (isExec && session.watchMissing && client.pending > 0) return 'drain';
     if (spec !== undefined) this.parts.usage.rejected(spec);
     if (isExec) {
-      client.undoExecution();
+      undoExecution(client);
       session.endTransaction();
       const cause = error.replace(/^ERR /, '');
       return this.replyError(client, `EXECABORT Transaction discarded because of: ${cause}`);

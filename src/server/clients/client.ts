@@ -7,7 +7,6 @@
  * the stalled command's arguments remain valid.
  */
 
-import { assert } from '../../errors.js';
 import type { Group, Refusal, SessionReadSpec } from '../../group/group.js';
 import type { Origin, ReadTracker } from '../../group/origin.js';
 import { withoutMapping } from '../../net/host-port.js';
@@ -23,7 +22,7 @@ import type { User } from '../acl/user.js';
 import type { Faults } from '../faults.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
-import { AwaitedExec } from './awaited-exec.js';
+import { type AwaitedExec, awaitExec } from './awaited-exec.js';
 import { ClientBuffers } from './client-buffers.js';
 import type { ClientLink, Endpoints } from './client-link.js';
 import { DelayedPipeline } from './delayed-pipeline.js';
@@ -33,7 +32,7 @@ import type { ClientsBudget } from './memory/budget.js';
 import { ClientMemory } from './memory/client-memory.js';
 import { budgetLimits } from './memory/limits.js';
 import { ReplyQueue } from './reply-queue.js';
-import { type ClientCommand, type Execution, Session } from './session.js';
+import { type ClientCommand, Session } from './session.js';
 import { mayBeSlow } from './slow-specs.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 import { TimeBudget } from './time-budget.js';
@@ -143,7 +142,7 @@ export class Client implements Origin, Subscriber, Recipient {
   private args = noArgs;
   private ending = false;
   /** Set while the only pending command is an EXEC for which later commands must wait. */
-  private awaited: AwaitedExec | null = null;
+  private awaitedExec: AwaitedExec | null = null;
   /** True from beginLocalReply() to endLocalReply(). */
   private isReplyLocal = false;
   /**
@@ -255,7 +254,7 @@ export class Client implements Origin, Subscriber, Recipient {
       !this.time.isResting &&
       (this.pending === 0
         ? !this.memory.mustRepay
-        : this.awaited === null &&
+        : this.awaitedExec === null &&
           this.pending < serverLimits.connectionPendingMax &&
           !this.time.isBooked &&
           this.memory.hasSpace)
@@ -334,7 +333,11 @@ export class Client implements Origin, Subscriber, Recipient {
       return 'changing-leader';
     const isCaching = session.caching === 'next';
     if (isCaching) session.caching = 'pending';
-    if (session.execution !== null) this.awaitOutcome(session.execution);
+    if (session.execution !== null) {
+      // The group writes the reply to this EXEC, perhaps immediately.
+      this.isReplyLocal = false;
+      this.awaitedExec = awaitExec(this, session.execution);
+    }
     if (this.pending === 0) this.time.clearBookings();
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
@@ -343,22 +346,9 @@ export class Client implements Origin, Subscriber, Recipient {
       this.countPending(args.byteLength, spec);
     } else {
       if (isCaching) session.caching = 'next';
-      this.awaited = null;
+      this.awaitedExec = null;
     }
     return refusal;
-  }
-
-  /** Intercepts the reply to EXEC if its local commands must be completed or undone afterward. */
-  private awaitOutcome(execution: Execution): void {
-    const { publish, restoreSubscriptions, databaseBefore, protocolBefore } = execution;
-    // The group writes the reply, perhaps at once.
-    this.isReplyLocal = false;
-    const isUnchanged = databaseBefore === this.database && protocolBefore === this.protocol;
-    if (publish === null && restoreSubscriptions === null && isUnchanged) return;
-    assert(this.pending === 0, 'such a transaction has waited for the pending commands');
-    this.awaited = new AwaitedExec((isDiscarded) =>
-      isDiscarded ? this.undoExecution(execution) : publish?.(),
-    );
   }
 
   private countPending(bytes: number, spec: KeyspaceSpec | SessionReadSpec | null): void {
@@ -414,23 +404,12 @@ export class Client implements Origin, Subscriber, Recipient {
     return recheckForwarded(this, index, spec, args);
   }
 
-  /** Undoes a transaction's SELECT, HELLO and subscriptions, because EXEC had no effect. */
-  undoExecution(execution = this.session.execution): void {
-    if (execution === null) return;
-    this.session.database = execution.databaseBefore;
-    this.replies.protocol = execution.protocolBefore;
-    if (execution.restoreSubscriptions === null || this.closed) return;
-    execution.restoreSubscriptions();
-    // A RESP2 client that isn't subscribed would mistake these messages for replies.
-    if (this.protocol === 2) this.replies.dropHeldPushes();
-  }
-
   // Replies
 
   /** After writing a reply here, call answered() or done() to complete it. */
   get reply(): ReplySink {
     const sink = this.replies.next;
-    return this.awaited ?? sink;
+    return this.awaitedExec ?? sink;
   }
 
   /**
@@ -451,11 +430,10 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   answered(): void {
-    const { awaited } = this;
-    if (awaited !== null) {
-      this.awaited = null;
-      awaited.onOutcome(awaited.isDiscarded);
-      awaited.sendTo(this.replies.next);
+    const { awaitedExec } = this;
+    if (awaitedExec !== null) {
+      this.awaitedExec = null;
+      awaitedExec.settle();
     }
     if (this.session.caching === 'pending') this.session.caching = null;
     this.replies.end();

@@ -21,6 +21,7 @@ import { KEY_BYTES_MAX } from '../../statemachine/api/keys.js';
 import { allKeys, noKeys, type ReadContext, withKeyUses } from '../../statemachine/api/specs.js';
 import type { Acl } from '../acl/acl.js';
 import { withRights } from '../acl/script-rights.js';
+import { undoExecution } from '../clients/awaited-exec.js';
 import { Client } from '../clients/client.js';
 import { hashImportSpec } from '../clients/fieldsets.js';
 import { PackedBlock, QueuedCommands } from '../clients/queued-commands.js';
@@ -204,7 +205,7 @@ function exec(
   const reads = !session.queued.someSpec(({ kind }) => kind === 'write');
   const spec = reads ? execReadSpec : execSpec;
   if (!reads && session.watchCount > 0 && leadershipLost(parts, client, execution.args)) {
-    client.undoExecution();
+    undoExecution(client);
     session.endTransaction();
     return reply.nilArray();
   }
@@ -255,7 +256,7 @@ function abort(
   reply: ReplySink,
   error: string,
 ): void {
-  client.undoExecution();
+  undoExecution(client);
   client.session.endTransaction();
   parts.monitors.notify(client, execSpec, noArgs);
   parts.usage.failed(execSpec);
