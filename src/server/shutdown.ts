@@ -102,7 +102,12 @@ function beginGrace({ clock, settings, maintenance }: ShutdownParts) {
   const covers = (client: Client) =>
     client.openedAtMs > openedAfterMs &&
     clock.monotonicMs() < untilMs &&
-    !(client.isEnding || client.listens || client.goesToLeader || maintenance.canLeave(client));
+    !(
+      client.isClosingOrClosed ||
+      client.listens ||
+      client.goesToLeader ||
+      maintenance.canLeave(client)
+    );
   /** Resolves to the time that it has waited. */
   async function waitFor(spared: readonly Client[]): Promise<number> {
     const fromMs = clock.monotonicMs();
@@ -145,7 +150,7 @@ async function dismissAtPauses(
 ): Promise<void> {
   const untilMs = clock.monotonicMs() + busyMsMax;
   // Subscribers stay as long as others may publish.
-  let busy = clients.filter((client) => !client.listens && !client.isEnding);
+  let busy = clients.filter((client) => !client.listens && !client.isClosingOrClosed);
   while (busy.length > 0 && clock.monotonicMs() < untilMs) {
     const before = busy.map((client) => (client.pending > 0 ? null : client.commands));
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
@@ -155,7 +160,7 @@ async function dismissAtPauses(
     await new Promise<void>((resolve) => clock.nextIteration(resolve));
     const paused = new Set(busy.filter((client, at) => client.commands === before[at]));
     for (const client of paused) dismiss(client);
-    busy = busy.filter((client) => !paused.has(client) && !client.isEnding);
+    busy = busy.filter((client) => !paused.has(client) && !client.isClosingOrClosed);
   }
   for (const client of busy) dismiss(client);
 }

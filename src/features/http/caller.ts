@@ -109,8 +109,8 @@ export class Caller implements ClientLink {
    */
   ask(command: Args, pieces: PieceTaker | null = null): Promise<Reply> {
     return new Promise((resolve) => {
-      const { isEnding, isAuthenticated } = this.client;
-      if (isEnding) return resolve(new Error(isAuthenticated ? notTaken : loggedOut));
+      const { isClosingOrClosed, isAuthenticated } = this.client;
+      if (isClosingOrClosed) return resolve(new Error(isAuthenticated ? notTaken : loggedOut));
       this.client.markActive();
       if (this.isIdle) this.replyBytes = 0;
       this.asked.push({ resolve, pieces });

@@ -34,7 +34,7 @@ export class Connection {
    * The client that runs the requests. Throws HttpError 503 if the server accepts no more clients.
    */
   get caller(): Caller {
-    if (this.known === null || this.known.client.isEnding) this.known = this.newCaller();
+    if (this.known === null || this.known.client.isClosingOrClosed) this.known = this.newCaller();
     return this.known;
   }
 

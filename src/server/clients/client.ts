@@ -1,7 +1,9 @@
 /**
- * Runs one client's commands, and tracks which of them are stalled or pending. Its settings are in
- * Session, its unsent replies in ReplyQueue, and its memory use in ClientBuffers. A client has no
- * socket. Instead, its link delivers the commands and sends the replies (client-link.ts).
+ * Takes one client's commands from its link to their replies, in order, until the client is closed.
+ * It tracks which commands are stalled or pending, and decides when the next one may run. A client
+ * has no socket. Instead, its link delivers the commands and sends the replies (client-link.ts).
+ * Its settings are in Session, its unsent replies in ReplyQueue, and its memory use in
+ * ClientBuffers.
  *
  * Commands run one at a time. While a command is stalled, the link doesn't deliver the next one, so
  * the stalled command's arguments remain valid.
@@ -122,6 +124,9 @@ export class Client implements Origin, Subscriber, Recipient {
   undeliveredBytes = 0;
   /** True while the client is in ActiveClients. */
   isListedActive = false;
+  /** True after finish(): the client takes no more commands, but its replies are still sent. */
+  private isClosing = false;
+  /** True after close(): nothing more is run or sent. */
   closed = false;
   /** True if the client was closed before all replies were sent. */
   hasLostReplies = false;
@@ -140,7 +145,6 @@ export class Client implements Origin, Subscriber, Recipient {
   readonly delayed: DelayedPipeline;
   /** Arguments of the newest command. */
   private args = noArgs;
-  private ending = false;
   /** Set while the only pending command is an EXEC for which later commands must wait. */
   private awaitedExec: AwaitedExec | null = null;
   /** True from beginLocalReply() to endLocalReply(). */
@@ -205,10 +209,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.sentAs.number;
   }
 
-  get stale(): boolean {
-    return this.session.readOnly;
-  }
-
   get isLastInPipeline(): boolean {
     return this.link.inputBytes === 0;
   }
@@ -243,13 +243,44 @@ export class Client implements Origin, Subscriber, Recipient {
     return this.subscriptions.any || monitors || follows;
   }
 
+  // What the group asks about its operations' sender. Origin documents these members.
+
+  get stale(): boolean {
+    return this.session.readOnly;
+  }
+
+  forwardsToLeader(): boolean {
+    return this.parts.redirects.shouldForward(this);
+  }
+
+  get isGone(): boolean {
+    return this.hasLeft || this.closed;
+  }
+
+  /**
+   * tgcache's own clients, which send TGCACHE FORWARD, will resend the failed commands. Later
+   * commands in their pipeline must not run first, so the connection accepts no more.
+   */
+  leaderLost(): void {
+    if (this.hasLeft) this.delayed.leaderLost();
+    if (this.session.goesToLeader) this.finish();
+  }
+
+  denied(spec: SpecBase, args: Args): string | null {
+    return recheckCommand(this.parts.acl, this, spec, args);
+  }
+
+  deniedSince(index: number, spec: SpecBase, args: Args): string | null {
+    return recheckForwarded(this, index, spec, args);
+  }
+
   // Commands
 
   /** Whether another command may be run now. */
   get isReady(): boolean {
     return (
       this.stall === null &&
-      !this.ending &&
+      !this.isClosing &&
       !this.closed &&
       !this.time.isResting &&
       (this.pending === 0
@@ -269,11 +300,6 @@ export class Client implements Origin, Subscriber, Recipient {
     return publishers.has(this) || subscribers.has(this) || largeWrites.has(this);
   }
 
-  /** Whether the client accepts no more commands. */
-  get isEnding(): boolean {
-    return this.ending || this.closed;
-  }
-
   /**
    * Runs a command. Call this only while `isReady`. The arguments must remain unchanged until the
    * client is ready again.
@@ -289,7 +315,7 @@ export class Client implements Origin, Subscriber, Recipient {
   resume(): void {
     // A client may be woken both by the end of its wait and by a change of state. The second call
     // has nothing left to do.
-    if (this.closed || this.ending || this.stall === null || this.stall === 'busy') return;
+    if (this.isClosingOrClosed || this.stall === null || this.stall === 'busy') return;
     this.dispatch();
     this.link.next();
   }
@@ -377,31 +403,6 @@ export class Client implements Origin, Subscriber, Recipient {
     this.markActive();
     this.replies.end();
     this.scheduleFlush();
-  }
-
-  forwardsToLeader(): boolean {
-    return this.parts.redirects.shouldForward(this);
-  }
-
-  get isGone(): boolean {
-    return this.hasLeft || this.closed;
-  }
-
-  /**
-   * tgcache's own clients, which send TGCACHE FORWARD, will resend the failed commands. Later
-   * commands in their pipeline must not run first, so the connection accepts no more.
-   */
-  leaderLost(): void {
-    if (this.hasLeft) this.delayed.leaderLost();
-    if (this.session.goesToLeader) this.finish();
-  }
-
-  denied(spec: SpecBase, args: Args): string | null {
-    return recheckCommand(this.parts.acl, this, spec, args);
-  }
-
-  deniedSince(index: number, spec: SpecBase, args: Args): string | null {
-    return recheckForwarded(this, index, spec, args);
   }
 
   // Replies
@@ -541,7 +542,7 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.hasLeft) this.flushSoon();
   }
 
-  // Scheduling and closing
+  // Flushing
 
   /** Called when there is output to send, or when the client may be finished. */
   scheduleFlush(): void {
@@ -573,12 +574,19 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.stall === null) this.link.next();
     else if (this.stall === 'drain' && this.pending === 0) this.resume();
     else if (this.stall === 'unread' && !this.buffers.isBehind) this.resume();
-    if (!this.isDirty && this.isOver) this.link.end();
+    if (!this.isDirty && this.canEndLink) this.link.end();
   }
 
-  private get isOver(): boolean {
+  // Closing
+
+  get isClosingOrClosed(): boolean {
+    return this.isClosing || this.closed;
+  }
+
+  /** True if every command has been answered, and no more will run. */
+  private get canEndLink(): boolean {
     if (this.pending > 0 || this.stall === 'busy' || !this.output.isEmpty) return false;
-    return this.ending || (this.hasLeft && this.isReady && !this.memory.isWaiting);
+    return this.isClosing || (this.hasLeft && this.isReady && !this.memory.isWaiting);
   }
 
   /** Called when the client has closed its side of the connection and sends no more commands. */
@@ -593,7 +601,7 @@ export class Client implements Origin, Subscriber, Recipient {
   /** Accepts no more commands, and closes the client when all replies are sent. */
   finish(): void {
     if (this.link.lingers === true) return this.close();
-    this.ending = true;
+    this.isClosing = true;
     this.session.blocked?.hurry();
     this.scheduleFlush();
   }

@@ -133,7 +133,7 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     if (this.isDisconnected || client.closed) return;
     this.notePreemption();
-    if (!client.delayed.isActive || client.isEnding || client.stall === 'busy') {
+    if (!client.delayed.isActive || client.isClosingOrClosed || client.stall === 'busy') {
       return client.close();
     }
     client.discardReplies();
@@ -164,7 +164,7 @@ export class RespConnection implements ClientLink {
     client.receivedBytes += bytes.length;
     stats.reads++;
     client.markActive();
-    if (client.isEnding) return;
+    if (client.isClosingOrClosed) return;
     // New input gets a new deadline for waiting for a leader or for capacity.
     if (client.stall === null) client.parkedUntilMs = 0;
     const isNext = this.needsInput && !this.inputPaused && this.held.byteLength === 0;

@@ -111,8 +111,8 @@ export class Job {
   }
 
   private get isOver(): boolean {
-    const { isAuthenticated, isEnding } = this.worker.client;
-    return this.isStopped || isEnding || !isAuthenticated;
+    const { isAuthenticated, isClosingOrClosed } = this.worker.client;
+    return this.isStopped || isClosingOrClosed || !isAuthenticated;
   }
 
   /**
