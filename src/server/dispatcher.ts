@@ -187,7 +187,7 @@ export class Dispatcher {
     if (moving !== null) return this.refuse(client, moving, spec);
     const { pause } = this.parts;
     if (pause.hasBegun && pause.holds(spec, args, client.session)) {
-      if (!client.hasLeft) {
+      if (!client.hasEndedInput) {
         this.parts.clientScheduler.park(client);
         return 'wait';
       }
@@ -380,7 +380,7 @@ export class Dispatcher {
    */
   mayWait(client: Client, refusal: Refusal, hasNoTimeout = false): boolean {
     if (!isTransient(refusal) || redirectsClient(refusal)) return false;
-    if (client.hasLeft && !client.delayed.mayWait(refusal)) return false;
+    if (client.hasEndedInput && !client.delayed.mayWait(refusal)) return false;
     const { clock, clientScheduler } = this.parts;
     const now = clock.monotonicMs();
     if (client.parkedUntilMs === 0) client.parkedUntilMs = now + limits.waitMsMax;

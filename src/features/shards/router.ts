@@ -80,7 +80,7 @@ export class Router implements ShardRouter {
     const refusal = refusalOfSlot(shard, slot);
     // At this point, a negative slot means that the keys are in several slots (CROSSSLOT).
     if (refusal === null || slot < 0) return refuse(refusal);
-    if (this.held[slot] === 1 && !client.hasLeft) return this.hold(client);
+    if (this.held[slot] === 1 && !client.hasEndedInput) return this.hold(client);
     // A command that may be a retry (`TGCACHE ONCE`) goes through the log even though its slot
     // isn't served here, because this shard may have stored the reply to an earlier attempt. If
     // there is no such reply, applying the command returns MOVED, and stores that as the reply.

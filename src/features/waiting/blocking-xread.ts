@@ -136,7 +136,7 @@ async function caughtUp(
   while (!(await group.catchUp())) {
     if (client.closed || wait.hasFailed(client.reply)) return false;
     if (clock.monotonicMs() >= untilMs) {
-      if (client.hasLeft || client.isClosingOrClosed) client.finish();
+      if (client.hasEndedInput || client.isClosingOrClosed) client.finish();
       else client.reply.error(noLeaderInTime);
       return false;
     }

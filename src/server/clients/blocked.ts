@@ -93,7 +93,7 @@ export class Wait {
 interface WaitingClient {
   readonly session: { blocked: Wait | null };
   readonly isClosingOrClosed: boolean;
-  readonly hasLeft: boolean;
+  readonly hasEndedInput: boolean;
   readonly reply: ReplySink;
   finish(): void;
   beganWaiting(): void;
@@ -109,7 +109,7 @@ interface WaitingClient {
  */
 export function replyNothing(client: WaitingClient, wait: Wait): void {
   const mayBeNil = wait.isLimited || !wait.isCutShort;
-  if (client.hasLeft || (client.isClosingOrClosed && !mayBeNil)) client.finish();
+  if (client.hasEndedInput || (client.isClosingOrClosed && !mayBeNil)) client.finish();
   else if (mayBeNil) client.reply.nilArray();
   else client.reply.error(stopsText);
 }
@@ -126,7 +126,7 @@ export async function whileWaiting(
   session.blocked = wait;
   client.beganWaiting();
   const cancel = isLimited ? clock.after(ms, () => wait.end()) : () => {};
-  if (client.isClosingOrClosed || client.hasLeft) wait.hurry();
+  if (client.isClosingOrClosed || client.hasEndedInput) wait.hurry();
   try {
     await run(wait);
   } finally {

@@ -137,7 +137,7 @@ export class Client implements Origin, Subscriber, Recipient {
    * (printf ... | nc), but most clients have given up and send the command again elsewhere. So
    * commands that cannot begin at once are never run, unless they were only `delayed`.
    */
-  hasLeft = false;
+  hasEndedInput = false;
   readonly replies: ReplyQueue;
   readonly memory: ClientMemory;
   readonly buffers: ClientBuffers;
@@ -254,7 +254,7 @@ export class Client implements Origin, Subscriber, Recipient {
   }
 
   get isGone(): boolean {
-    return this.hasLeft || this.closed;
+    return this.hasEndedInput || this.closed;
   }
 
   /**
@@ -262,7 +262,7 @@ export class Client implements Origin, Subscriber, Recipient {
    * commands in their pipeline must not run first, so the connection accepts no more.
    */
   leaderLost(): void {
-    if (this.hasLeft) this.delayed.leaderLost();
+    if (this.hasEndedInput) this.delayed.leaderLost();
     if (this.session.goesToLeader) this.finish();
   }
 
@@ -355,7 +355,7 @@ export class Client implements Origin, Subscriber, Recipient {
   submit(spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { group } = this.parts;
     const { session } = this;
-    if (this.hasLeft && this.delayed.isOvertaken() && spec.kind === 'write')
+    if (this.hasEndedInput && this.delayed.isOvertaken() && spec.kind === 'write')
       return 'changing-leader';
     const isCaching = session.caching === 'next';
     if (isCaching) session.caching = 'pending';
@@ -539,7 +539,7 @@ export class Client implements Origin, Subscriber, Recipient {
     if (this.closed) return;
     this.markActive();
     this.link.next();
-    if (this.hasLeft) this.flushSoon();
+    if (this.hasEndedInput) this.flushSoon();
   }
 
   // Flushing
@@ -586,13 +586,13 @@ export class Client implements Origin, Subscriber, Recipient {
   /** True if every command has been answered, and no more will run. */
   private get canEndLink(): boolean {
     if (this.pending > 0 || this.stall === 'busy' || !this.output.isEmpty) return false;
-    return this.isClosing || (this.hasLeft && this.isReady && !this.memory.isWaiting);
+    return this.isClosing || (this.hasEndedInput && this.isReady && !this.memory.isWaiting);
   }
 
   /** Called when the client has closed its side of the connection and sends no more commands. */
-  left(): void {
-    if (!this.hasLeft) this.delayed.clientLeft({ isParked: this.parkedUntilMs !== 0 });
-    this.hasLeft = true;
+  inputEnded(): void {
+    if (!this.hasEndedInput) this.delayed.clientLeft({ isParked: this.parkedUntilMs !== 0 });
+    this.hasEndedInput = true;
     this.session.blocked?.hurry();
     if (this.stall === 'wait') this.resume();
     this.scheduleFlush();

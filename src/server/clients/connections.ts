@@ -193,7 +193,10 @@ export class Connections {
       const { session, subscriptions } = client;
       const isBlocked = session.blocked !== null || session.follows || subscriptions.any;
       const waits = client.isWaitingForNode || client.stall === 'busy';
-      if ((isBlocked && group.status.closes !== 'none') || (client.hasLeft && waits && isScarce))
+      if (
+        (isBlocked && group.status.closes !== 'none') ||
+        (client.hasEndedInput && waits && isScarce)
+      )
         client.close();
     }
   }

@@ -115,7 +115,7 @@ export class RespConnection implements ClientLink {
     this.remote = socket instanceof RemoteSocket ? socket : null;
     this.client = server.connections.admit(this, socket);
     this.onSent = this.client.isEncrypted ? () => this.recycle() : undefined;
-    socket.on('end', () => this.client.left());
+    socket.on('end', () => this.client.inputEnded());
     socket.on('drain', () => this.onDrain());
     socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
       this.client.hasFailed = true;
@@ -138,7 +138,7 @@ export class RespConnection implements ClientLink {
     }
     client.discardReplies();
     this.isDisconnected = true;
-    client.left();
+    client.inputEnded();
   }
 
   private notePreemption(): void {
@@ -476,7 +476,7 @@ export class RespConnection implements ClientLink {
   end(): void {
     const { client, socket } = this;
     if (this.isDisconnected) client.close();
-    else if (!this.endsBroken || client.hasLeft) socket.destroySoon();
+    else if (!this.endsBroken || client.hasEndedInput) socket.destroySoon();
     else if (!this.lingers) {
       client.markActive();
       this.lingersSinceMs = client.lastActiveMs;

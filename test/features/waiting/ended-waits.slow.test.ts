@@ -121,7 +121,7 @@ describe('after a short break between a node and the leader', () => {
     await cutOff(cluster, node);
     const { worker } = await waitAt('n2', 'BLMOVE k taken LEFT LEFT 0.1');
     await pass(500);
-    blockedAt(node)[0]!.left();
+    blockedAt(node)[0]!.inputEnded();
     cluster.heal();
     expect(await worker.rest()).toBe('');
     await pass(2000);

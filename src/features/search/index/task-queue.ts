@@ -25,7 +25,7 @@ export interface Task extends Work<unknown> {
   readonly untilMs: number;
   /** Approximate memory of its command. */
   readonly bytes: number;
-  readonly client: { readonly closed: boolean; readonly hasLeft: boolean };
+  readonly client: { readonly closed: boolean; readonly hasEndedInput: boolean };
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
@@ -94,7 +94,8 @@ export class TaskQueue {
     this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate, TimeIsOver);
     if (this.tasks.length < 2) return;
     this.end(
-      ({ client, sinceMs }) => client.hasLeft && nowMs - sinceMs >= searchLimits.searchAbandonedMs,
+      ({ client, sinceMs }) =>
+        client.hasEndedInput && nowMs - sinceMs >= searchLimits.searchAbandonedMs,
       'TRYAGAIN the client has closed its side of the connection, and other searches wait',
     );
   }
