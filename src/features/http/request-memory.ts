@@ -5,20 +5,20 @@
 import type { Group } from '../../group/group.js';
 import { uploadRefusal } from '../../group/refusals.js';
 import type { Client } from '../../server/clients/client.js';
+import type {
+  ClientPool,
+  EvictableOwner,
+  Uploader,
+} from '../../server/clients/memory/client-eviction.js';
 import { budgetLimits } from '../../server/clients/memory/limits.js';
-import {
-  Account,
-  type AccountOwner,
-  type Pool,
-  type Uploader,
-} from '../../server/clients/memory/pool.js';
+import { Account } from '../../server/clients/memory/pool.js';
 import { busy, errorOfReply } from './http-error.js';
 
 /** A reply is in memory three times: as parsed, as a JSON string, and as the response's bytes. */
 const replyCopies = 3;
 
-export class RequestMemory implements AccountOwner {
-  private readonly account = new Account(this);
+export class RequestMemory implements EvictableOwner {
+  private readonly account = new Account<EvictableOwner>(this);
   private bodyBytes = 0;
   /** Ends the request while the node waits for the next part of its body; otherwise null. */
   giveUpBody: (() => void) | null = null;
@@ -26,7 +26,7 @@ export class RequestMemory implements AccountOwner {
   private readonly waiting = new Set<() => void>();
 
   constructor(
-    private readonly pool: Pool,
+    private readonly pool: ClientPool,
     private readonly caller: { readonly client: Client },
     private readonly group: Pick<Group, 'keyspace'>,
   ) {}

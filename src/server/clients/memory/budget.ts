@@ -7,7 +7,12 @@ import type { GroupReport } from '../../../group/group-report.js';
 import type { LargeClient } from '../../../group/node-reports.js';
 import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
-import { ClientEviction, type EvictableClient, type EvictionParts } from './client-eviction.js';
+import {
+  ClientEviction,
+  type ClientPool,
+  type EvictableClient,
+  type EvictionParts,
+} from './client-eviction.js';
 import { LeaderBacklog, type LeaderBacklogParts } from './leader-backlog.js';
 import { budgetLimits } from './limits.js';
 import { Pool } from './pool.js';
@@ -38,23 +43,23 @@ export interface BudgetParts extends EvictionParts, LeaderBacklogParts {
 }
 
 export class ClientsBudget {
-  readonly input: Pool;
+  readonly input: ClientPool;
   /**
    * Input from other shards has two pools of its own: `passingOn` for requests that this node may
    * forward again, and `ofShards` for the rest. A request holds its memory while it waits for the
    * next node, so a single pool could deadlock.
    */
-  readonly passingOn: Pool;
-  readonly ofShards: Pool;
-  private readonly inputs: readonly Pool[];
-  readonly output: Pool;
+  readonly passingOn: ClientPool;
+  readonly ofShards: ClientPool;
+  private readonly inputs: readonly ClientPool[];
+  readonly output: ClientPool;
   readonly pushes = new PushMemory(() => this.eviction.pushesGrew());
   readonly eviction: ClientEviction;
   private readonly leaderBacklog: LeaderBacklog;
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
-    const inputPool = () =>
+    const inputPool = (): ClientPool =>
       new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) => this.waitsForLog(bytes));
     [this.input, this.passingOn, this.ofShards] = [inputPool(), inputPool(), inputPool()];
     this.inputs = [this.input, this.passingOn, this.ofShards];
@@ -117,9 +122,7 @@ export class ClientsBudget {
     for (const client of this.parts.clients.values()) client.buffers.check();
     this.eviction.check();
     for (const pool of this.inputs) {
-      for (const account of pool.stalled()) {
-        if (this.eviction.closeStalled(account)) pool.release(account);
-      }
+      this.eviction.checkUploads(pool);
       pool.check();
     }
     this.output.check();

@@ -4,14 +4,28 @@
  */
 
 import type { Clock } from '../../../ports.js';
-import type { ClientMemory } from './client-memory.js';
 import { budgetLimits } from './limits.js';
-import type { Account, Uploader } from './pool.js';
+import type { AccountOwner, Pool } from './pool.js';
+
+export interface Uploader {
+  readonly id: number;
+  readonly address: string;
+  readonly session: { readonly noEvict: boolean; readonly name: string };
+  close(): void;
+}
+
+/** The owner of an account in one of the budget's pools. */
+export interface EvictableOwner extends AccountOwner {
+  /** The client if the node is waiting for it to send the rest of its command. Otherwise null. */
+  readonly uploader: Uploader | null;
+}
+
+export type ClientPool = Pool<EvictableOwner>;
 
 export interface EvictableClient extends Uploader {
   readonly lastActiveMs: number;
   readonly buffers: { readonly isWaitingForMemory: boolean };
-  readonly memory: Pick<ClientMemory, 'streamedBytes' | 'unreadChecks'>;
+  readonly memory: { readonly streamedBytes: number; readonly unreadChecks: number };
   readonly replies: { readonly pushBytes: number };
 }
 
@@ -133,18 +147,25 @@ export class ClientEviction {
   }
 
   /**
-   * Evicts the client of a stalled upload. Returns false if there is none, or it is exempt.
-   * `filled` is how many bytes of the command have arrived.
+   * Evicts clients whose stalled uploads keep others waiting, the largest first. It stops once they
+   * hold at most a quarter of the pool, because it is then mostly active senders that fill it.
    */
-  closeStalled({ owner: { uploader }, filled }: Account): boolean {
-    if (uploader === null || uploader.session.noEvict) return false;
-    this.close(
-      uploader,
-      filled,
-      `stopped after ${filled} bytes of a command or transaction`,
-      'send',
+  checkUploads(pool: ClientPool): void {
+    if (!pool.isContended) return;
+    const stalled = [...pool.reservations].filter(
+      ({ wanted, idleChecks }) => wanted === 0 && idleChecks > budgetLimits.stalledSenderChecksMax,
     );
-    return true;
+    let stalledBytes = stalled.reduce((sum, { filled }) => sum + filled, 0);
+    for (const account of stalled.sort((a, b) => b.filled - a.filled)) {
+      if (!pool.isClogged || stalledBytes <= pool.capacity / 4) return;
+      const { filled } = account;
+      const { uploader } = account.owner;
+      stalledBytes -= filled;
+      if (uploader === null || uploader.session.noEvict) continue;
+      const cause = `stopped after ${filled} bytes of a command or transaction`;
+      this.close(uploader, filled, cause, 'send');
+      pool.release(account);
+    }
   }
 
   private evict(client: EvictableClient, bytes: number, what: string): void {

@@ -5,8 +5,9 @@
  */
 import { limits } from '../../../limits.js';
 import { serverLimits } from '../../limits.js';
+import type { ClientPool, EvictableOwner } from './client-eviction.js';
 import { budgetLimits } from './limits.js';
-import { Account, type AccountOwner, type Pool } from './pool.js';
+import { Account } from './pool.js';
 
 /** Approximate memory of a pending command in addition to its bytes. */
 const pendingOverheadBytes = 64;
@@ -33,17 +34,17 @@ function mayReplyLong({ kind, group }: SpecKind): boolean {
 }
 
 export interface Pools {
-  readonly input: Pool;
-  readonly output: Pool;
+  readonly input: ClientPool;
+  readonly output: ClientPool;
 }
 
 export class ClientMemory {
   /**
    * Holds the charge for pending commands, and the reservation for a large one or a transaction.
    */
-  private readonly input: Account;
+  private readonly input: Account<EvictableOwner>;
   /** Holds the charge for expected and unread replies, and the reservation for queued commands. */
-  private readonly output: Account;
+  private readonly output: Account<EvictableOwner>;
   /**
    * Pending commands are totaled in two generations, to avoid storing each one's size. The older
    * generation's total is released once all of its commands have been answered.
@@ -72,14 +73,14 @@ export class ClientMemory {
 
   constructor(
     private pools: Pools,
-    owner: AccountOwner,
+    owner: EvictableOwner,
   ) {
     this.input = new Account(owner);
     this.output = new Account(owner);
   }
 
   /** Switches this client to another input pool. */
-  useInput(input: Pool): void {
+  useInput(input: ClientPool): void {
     this.pools.input.release(this.input);
     this.pools.input.charge(this.input, 0);
     this.pools = { input, output: this.pools.output };

@@ -6,23 +6,14 @@
  */
 import { budgetLimits } from './limits.js';
 
-export interface Uploader {
-  readonly id: number;
-  readonly address: string;
-  readonly session: { readonly noEvict: boolean; readonly name: string };
-  close(): void;
-}
-
 export interface AccountOwner {
   /** True while the node, and not the client, is the reason why the client makes no progress. */
   readonly isWaitingForNode: boolean;
-  /** The client if the node is waiting for it to send the rest of its command. Otherwise null. */
-  readonly uploader: Uploader | null;
   /** Called when a reservation that had to wait is granted. */
   memoryGranted(): void;
 }
 
-export class Account {
+export class Account<Owner extends AccountOwner> {
   /** Memory in use apart from the reservation. */
   charged = 0;
   reserved = 0;
@@ -31,32 +22,46 @@ export class Account {
   /** The size of the reservation that the account is waiting for, or 0 if it isn't waiting. */
   wanted = 0;
   /** The value of `filled` when the client last made progress, and the number of checks since. */
-  filledBefore = 0;
+  private filledBefore = 0;
   idleChecks = 0;
   /** Number of checks for which the node has waited for the client in this turn. */
   turnChecks = 0;
   /** True if the reservation is for replies, which `mustWait` doesn't hold back. */
   isForReplies = false;
 
-  constructor(readonly owner: AccountOwner) {}
+  constructor(readonly owner: Owner) {}
 
   get bytes(): number {
     return this.charged + this.reserved;
   }
+
+  /** True if the node isn't holding the client up, so a lack of progress is the client's fault. */
+  get isWaitingForClient(): boolean {
+    return this.wanted === 0 && !this.owner.isWaitingForNode;
+  }
+
+  get hasProgressed(): boolean {
+    return this.filled - this.filledBefore >= budgetLimits.progressBytesMin;
+  }
+
+  resetIdleChecks(): void {
+    this.filledBefore = this.filled;
+    this.idleChecks = 0;
+  }
 }
 
-export class Pool {
+export class Pool<Owner extends AccountOwner> {
   /** The sum of all accounts. */
   used = 0;
   private size = Number.POSITIVE_INFINITY;
-  private readonly reserving = new Set<Account>();
+  private readonly reserving = new Set<Account<Owner>>();
   /** The accounts that are waiting for a reservation, oldest first. */
-  private readonly waiting = new Set<Account>();
+  private readonly waiting = new Set<Account<Owner>>();
   /**
    * The account whose turn it is to exceed the pool, and the size of its reservation. Those bytes
    * don't reduce what is `free` for the other accounts.
    */
-  private overdrawn: Account | null = null;
+  private overdrawn: Account<Owner> | null = null;
   private overdraftBytes = 0;
   private isGrantDue = false;
 
@@ -74,6 +79,15 @@ export class Pool {
   get free(): number {
     const outside = Math.min(this.overdraftBytes, this.overdrawn?.bytes ?? 0);
     return Math.max(0, this.size - this.used + outside);
+  }
+
+  get capacity(): number {
+    return this.size;
+  }
+
+  /** The accounts that hold a reservation. */
+  get reservations(): Iterable<Account<Owner>> {
+    return this.reserving;
   }
 
   get waitingCount(): number {
@@ -101,7 +115,7 @@ export class Pool {
   }
 
   /** Sets the memory that the account uses apart from its reservation. */
-  charge(account: Account, bytes: number): void {
+  charge(account: Account<Owner>, bytes: number): void {
     const growth = bytes - account.charged;
     account.charged = bytes;
     this.used += growth;
@@ -112,7 +126,7 @@ export class Pool {
    * Sets the size of the reservation, of which `filled` bytes are in use already. Returns false if
    * the account has to wait for memoryGranted().
    */
-  reserve(account: Account, bytes: number, filled: number): boolean {
+  reserve(account: Account<Owner>, bytes: number, filled: number): boolean {
     account.filled = filled;
     if (this.isHeldBack(account, bytes)) return this.wait(account, bytes);
     if (!this.fits(account, bytes) && account !== this.overdrawn) {
@@ -124,25 +138,25 @@ export class Pool {
   }
 
   /** Like reserve(), but `mustWait` doesn't hold the account back until it is released. */
-  reserveForReplies(account: Account, bytes: number, filled: number): boolean {
+  reserveForReplies(account: Account<Owner>, bytes: number, filled: number): boolean {
     account.isForReplies = true;
     return account.wanted === 0 && this.reserve(account, bytes, filled);
   }
 
-  private wait(account: Account, bytes: number): false {
+  private wait(account: Account<Owner>, bytes: number): false {
     account.wanted = bytes;
     this.waiting.add(account);
     return false;
   }
 
   /** An account that already has a turn is never held back, as others may be waiting for it. */
-  private isHeldBack(account: Account, bytes: number): boolean {
+  private isHeldBack(account: Account<Owner>, bytes: number): boolean {
     if (account.isForReplies) return false;
     return account.reserved === 0 && account !== this.overdrawn && this.mustWait(bytes);
   }
 
   /** Releases the account's reservation, or cancels its wait for one. */
-  release(account: Account): void {
+  release(account: Account<Owner>): void {
     account.isForReplies = false;
     this.endReservation(account, false);
   }
@@ -151,11 +165,11 @@ export class Pool {
    * Like release(), for memory that is still in use and is now charged instead. An account that has
    * overdrawn the pool remains the overdrawn one until it is empty.
    */
-  releaseAsCharge(account: Account): void {
+  releaseAsCharge(account: Account<Owner>): void {
     this.endReservation(account, true);
   }
 
-  private endReservation(account: Account, becomesCharge: boolean): void {
+  private endReservation(account: Account<Owner>, becomesCharge: boolean): void {
     if (account.reserved === 0 && account.wanted === 0) return;
     this.used -= account.reserved;
     account.reserved = 0;
@@ -167,53 +181,42 @@ export class Pool {
   }
 
   /** Returns whether the account has used its overdraft, and must become empty before it grows. */
-  mustRepay(account: Account): boolean {
+  mustRepay(account: Account<Owner>): boolean {
     return account === this.overdrawn && account.reserved === 0;
   }
 
   /**
-   * Call this periodically to end turns. When a client's turn is over, its reservation shrinks to
-   * what it has filled, and the overdraft passes to the next client. But while the pool is clogged,
-   * a client that is still sending keeps its turn, because only a completed command frees memory.
+   * Call this periodically to end turns. While others are waiting, a turn has a fixed length.
+   * Otherwise, it only ends once its client has stopped sending for that long. The same goes for a
+   * clogged pool, because only a completed command frees memory.
    */
   check(): void {
-    const mayInterrupt = this.isContended && !this.isClogged;
+    const mayInterruptSenders = this.isContended && !this.isClogged;
     for (const account of this.reserving) {
-      if (account.filled - account.filledBefore >= budgetLimits.progressBytesMin) restart(account);
-      if (account.wanted > 0 || account.owner.isWaitingForNode) continue;
+      if (account.hasProgressed) account.resetIdleChecks();
+      if (!account.isWaitingForClient) continue;
       account.idleChecks++;
       account.turnChecks++;
-      if ((mayInterrupt ? account.turnChecks : account.idleChecks) <= this.turnChecksMax) continue;
-      // Keep at least one byte, because 0 would mean that the reservation has been released.
-      this.grant(account, Math.max(1, Math.min(account.reserved, account.filled)));
-      if (account === this.overdrawn && this.waiting.size > 0) this.overdrawn = null;
+      const checks = mayInterruptSenders ? account.turnChecks : account.idleChecks;
+      if (checks > this.turnChecksMax) this.endTurn(account);
     }
     this.grantSoon();
   }
 
-  /** Yields the accounts whose clients have stalled and keep others waiting, the largest first. */
-  *stalled(): Generator<Account> {
-    if (!this.isContended) return;
-    const stalled = [...this.reserving].filter(
-      ({ wanted, idleChecks }) => wanted === 0 && idleChecks > budgetLimits.stalledSenderChecksMax,
-    );
-    let bytes = stalled.reduce((sum, { filled }) => sum + filled, 0);
-    for (const account of stalled.sort((a, b) => b.filled - a.filled)) {
-      // The caller disconnects these clients. Stop once the stalled ones hold at most a quarter of
-      // the pool, because it is then mostly active senders that fill it.
-      if (!this.isClogged || bytes <= this.size / 4) return;
-      bytes -= account.filled;
-      yield account;
-    }
+  /** Shrinks the reservation to what is filled, and frees the overdraft for a waiting account. */
+  private endTurn(account: Account<Owner>): void {
+    // Keep at least one byte, because 0 would mean that the reservation has been released.
+    this.grant(account, Math.max(1, Math.min(account.reserved, account.filled)));
+    if (account === this.overdrawn && this.waiting.size > 0) this.overdrawn = null;
   }
 
   /** True if an account is waiting for memory that other accounts hold. */
-  private get isContended(): boolean {
+  get isContended(): boolean {
     return [...this.waiting].some((account) => !this.isHeldBack(account, account.wanted));
   }
 
   /** True if partially received commands take up more than half of the pool. */
-  private get isClogged(): boolean {
+  get isClogged(): boolean {
     let bytes = 0;
     for (const { filled } of this.reserving) bytes += filled;
     return bytes > this.size / 2;
@@ -223,14 +226,14 @@ export class Pool {
    * A reservation must leave space for smaller ones, so that they needn't wait for a slow sender.
    * It leaves as much as its own size, but at most a quarter of the pool.
    */
-  private fits(account: Account, bytes: number): boolean {
+  private fits(account: Account<Owner>, bytes: number): boolean {
     const growth = bytes - account.reserved;
     return growth <= 0 || growth + Math.min(bytes, this.size / 4) <= this.free;
   }
 
-  private grant(account: Account, bytes: number): void {
+  private grant(account: Account<Owner>, bytes: number): void {
     if (account.reserved === 0 || account.wanted > 0) {
-      restart(account);
+      account.resetIdleChecks();
       account.turnChecks = 0;
       account.wanted = 0;
       this.waiting.delete(account);
@@ -242,7 +245,7 @@ export class Pool {
     if (account === this.overdrawn) this.overdraftBytes = bytes;
   }
 
-  private shrunk(account: Account): void {
+  private shrunk(account: Account<Owner>): void {
     if (account === this.overdrawn && account.bytes === 0) this.overdrawn = null;
     this.grantSoon();
   }
@@ -257,7 +260,7 @@ export class Pool {
   /** Grants all reservations that fit, and the overdraft to the oldest one that does not. */
   private grantWaiting(): void {
     this.isGrantDue = false;
-    const granted: Account[] = [];
+    const granted: Account<Owner>[] = [];
     for (const account of this.waiting) {
       if (this.isHeldBack(account, account.wanted)) continue;
       if (!this.fits(account, account.wanted)) {
@@ -269,9 +272,4 @@ export class Pool {
     }
     for (const { owner } of granted) owner.memoryGranted();
   }
-}
-
-function restart(account: Account): void {
-  account.filledBefore = account.filled;
-  account.idleChecks = 0;
 }
