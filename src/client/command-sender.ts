@@ -60,7 +60,7 @@ export class CommandSender {
   }
 
   read(command: Command): Promise<Reply> {
-    return this.send(command, 'unchanged');
+    return this.send(command, 'as-is');
   }
 
   write(command: Command): Promise<Reply> {

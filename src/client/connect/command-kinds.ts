@@ -1,10 +1,13 @@
 /**
  * Classifies commands by whether they can be resent after their reply was lost (`Resend`). It
- * uses the flags that the nodes report in COMMAND, with built-in lists as a fallback.
+ * uses the flags that the nodes report in COMMAND. Built-in lists supply what those flags don't
+ * express, and classify the commands that the reply lacks, or all of them if there is no reply.
  */
 import { blockOptionIn } from './block-time.js';
 import type { CommandArguments } from './connection.js';
 import type { Kind, Resend } from './operation.js';
+
+// These lists add to the flags in COMMAND, so they apply with or without its reply.
 
 /** Commands that neither read nor write keys and can be executed twice without harm. */
 const harmless = new Set([
@@ -33,8 +36,14 @@ const harmless = new Set([
 ]);
 /** Scripts may write. Redis has no flag for this. */
 const scripts = new Set(['eval', 'evalsha', 'fcall']);
+/**
+ * These change a search index or cursor, but can't be sent with a session and a number (TGCACHE
+ * ONCE). A node couldn't recognize a retry, so they are never resent.
+ */
+const indexWrites = ['ft.create', 'ft.dropindex', 'ft.cursor'];
 
-/** This list and the following ones classify commands if the user isn't allowed to run COMMAND. */
+// These lists apply to commands that COMMAND didn't report, whether or not it could be run.
+
 const blocking = new Set(['wait', 'waitaof', 'xread']);
 const blockingWrites = new Set([
   'blpop',
@@ -50,10 +59,17 @@ const blockingWrites = new Set([
   'xreadgroup',
 ]);
 /**
- * These change a search index or cursor, but can't be sent with a session and a number (TGCACHE
- * ONCE). A node couldn't recognize a retry, so they are never resent.
+ * The subcommands that near caches use. They are also missing from a COMMAND reply that predates an
+ * upgrade of the cluster.
  */
-const indexWrites = ['ft.create', 'ft.dropindex', 'ft.cursor'];
+const nearCacheCommands: ReadonlyMap<string, Resend> = new Map([
+  ['tgcache|get', 'as-is'],
+  ['tgcache|unchanged', 'as-is'],
+  ['tgcache|fence', 'numbered'],
+]);
+
+// These lists only apply if the user isn't allowed to run COMMAND.
+
 const unnumbered = new Set(['publish', 'spublish', 'acl', 'tgcache', ...indexWrites]);
 const reads = new Set([
   'exists',
@@ -68,15 +84,6 @@ const reads = new Set([
   'ft.aggregate',
   'ft.info',
   'ft._list',
-]);
-/**
- * The subcommands that near caches use. They are also missing from a COMMAND reply that predates an
- * upgrade of the cluster.
- */
-const nearCacheCommands: ReadonlyMap<string, Resend> = new Map([
-  ['tgcache|get', 'unchanged'],
-  ['tgcache|unchanged', 'unchanged'],
-  ['tgcache|fence', 'numbered'],
 ]);
 
 export class CommandKinds {
@@ -114,11 +121,11 @@ export class CommandKinds {
   of(args: CommandArguments): Kind {
     const name = String(args[0]).toLowerCase();
     if ((name === 'xread' || name === 'xreadgroup') && blockOptionIn(args) === null) {
-      return { name, resend: name === 'xread' ? 'unchanged' : 'numbered', mayBlock: false };
+      return { name, resend: name === 'xread' ? 'as-is' : 'numbered', mayBlock: false };
     }
     const isContainer = name === 'tgcache' || this.containers.has(name);
     const fullName = isContainer ? `${name}|${String(args[1]).toLowerCase()}` : name;
-    const listed = this.kinds.get(fullName) ?? kindForCaches(fullName) ?? this.kinds.get(name);
+    const listed = this.kinds.get(fullName) ?? nearCacheKind(fullName) ?? this.kinds.get(name);
     const mayBlock = blocking.has(name) || blockingWrites.has(name);
     return listed ?? { name, resend: this.guess(name), mayBlock };
   }
@@ -129,11 +136,11 @@ export class CommandKinds {
    */
   private guess(name: string): Resend {
     if (this.commands !== null || blocking.has(name) || unnumbered.has(name)) return 'never';
-    return reads.has(name) || harmless.has(name) ? 'unchanged' : 'numbered';
+    return reads.has(name) || harmless.has(name) ? 'as-is' : 'numbered';
   }
 }
 
-function kindForCaches(name: string): Kind | undefined {
+function nearCacheKind(name: string): Kind | undefined {
   const resend = nearCacheCommands.get(name);
   return resend === undefined ? undefined : { name, resend, mayBlock: false };
 }
@@ -144,5 +151,5 @@ function resendOf(name: string, flags: ReadonlySet<string>): Resend {
   // the moment when they began.
   if (flags.has('blocking') && !flags.has('write')) return 'never';
   if (flags.has('write') || scripts.has(name)) return 'numbered';
-  return flags.has('readonly') || harmless.has(name) ? 'unchanged' : 'never';
+  return flags.has('readonly') || harmless.has(name) ? 'as-is' : 'never';
 }

@@ -66,7 +66,7 @@ export interface PipelineParts extends Omit<RouteParts, 'traffic'> {
    * Decides what to do about a MOVED reply:
    * - `taken`: the callback has passed the operation to another shard.
    * - `leader`: resend it to the leader that the reply points to. This is the default.
-   * - `unchanged`: resend it to the same node.
+   * - `again`: resend it to the same node.
    */
   readonly redirect?: (redirect: Redirect) => 'taken' | 'leader' | 'again';
 }
@@ -174,7 +174,7 @@ export class CommandPipeline implements Traffic {
   /** Sends one of the library's own commands, ahead of all waiting operations. */
   ask(...args: CommandArguments): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const kind = { name: args.join(' '), resend: 'unchanged', mayBlock: false } as const;
+      const kind = { name: args.join(' '), resend: 'as-is', mayBlock: false } as const;
       const deadline = monotonicMs() + this.parts.timeoutMs;
       const send = (connection: Connection) => connection.send(args);
       const question = new Operation(kind, null, deadline, send, resolve, reject);
@@ -320,7 +320,7 @@ export class CommandPipeline implements Traffic {
     operation.send(connection, session?.prefixFor(operation) ?? []).then(
       (answer) => {
         this.onReply(operation, connection, session);
-        if (operation.kind.resend === 'unchanged') connection.refusesReadsSinceMs = null;
+        if (operation.kind.resend === 'as-is') connection.refusesReadsSinceMs = null;
         if (!session?.isOrdered) this.unordered.noteExecuted(operation);
         if (!operation.isSettled) this.answered(operation, answer);
         this.endDraining();
@@ -349,7 +349,7 @@ export class CommandPipeline implements Traffic {
   }
 
   private answered(operation: Operation, answer: unknown): void {
-    const isRead = operation.kind.resend === 'unchanged' && operation.at > 0;
+    const isRead = operation.kind.resend === 'as-is' && operation.at > 0;
     if (this.repeatsReads && isRead) this.again.push(operation);
     else operation.answer(answer);
   }
@@ -395,7 +395,7 @@ export class CommandPipeline implements Traffic {
         return this.forgotten(operation, error);
       case 'undone':
         this.repeatRefused(operation, error);
-        if (operation.kind.resend === 'unchanged' && refusesReads(connection)) {
+        if (operation.kind.resend === 'as-is' && refusesReads(connection)) {
           return this.route.leave(connection, error);
         }
         setTimeout(this.hold(), retryMs);
@@ -425,8 +425,7 @@ export class CommandPipeline implements Traffic {
 
   private failWithReply(operation: Operation, error: Error): void {
     const { kind, mayHaveExecuted } = operation;
-    const isUnknown =
-      mayHaveExecuted && kind.resend !== 'unchanged' && isRejectedBeforeLookup(error);
+    const isUnknown = mayHaveExecuted && kind.resend !== 'as-is' && isRejectedBeforeLookup(error);
     operation.fail(isUnknown ? new UncertainError(kind.name, error.message, error) : error);
   }
 
@@ -446,7 +445,7 @@ export class CommandPipeline implements Traffic {
   private answerLost(operation: Operation, reason: unknown): void {
     const { kind, attempt } = operation;
     const hasTooManyLosses = operation.losses >= losses.max;
-    if (!hasTooManyLosses && (kind.resend === 'unchanged' || attempt !== null)) {
+    if (!hasTooManyLosses && (kind.resend === 'as-is' || attempt !== null)) {
       operation.mayHaveExecuted = true;
       this.repeat(operation, reason);
     } else if (kind.mayBlock) operation.fail(reason);
@@ -554,7 +553,7 @@ export class CommandPipeline implements Traffic {
 
   private mayHaveExecuted(operation: Operation): boolean {
     const { kind, mayHaveExecuted } = operation;
-    return kind.resend !== 'unchanged' && (mayHaveExecuted || this.inFlight.has(operation));
+    return kind.resend !== 'as-is' && (mayHaveExecuted || this.inFlight.has(operation));
   }
 
   // Traffic methods, which the route calls

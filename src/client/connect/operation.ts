@@ -11,11 +11,11 @@ import type { Attempt } from './write-session.js';
 
 /**
  * What to do when a command's reply is lost:
- * - `unchanged`: resend it as it is, which is safe for reads.
+ * - `as-is`: resend it without a number, which is safe for reads.
  * - `numbered`: resend it with the same number, so that it isn't executed twice.
  * - `never`: don't resend it, because it depends on its connection or can't be numbered.
  */
-export type Resend = 'unchanged' | 'numbered' | 'never';
+export type Resend = 'as-is' | 'numbered' | 'never';
 
 export interface Kind {
   /** The lower-case name, such as `get` or `config|set`. */

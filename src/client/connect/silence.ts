@@ -89,7 +89,7 @@ export class SilenceDetector {
     if (nowMs - connection.lastReplyMs < probeAfterMs) return;
     const open = [...inFlight].filter(({ isSettled }) => !isSettled);
     const canRepeat = open.every(
-      ({ kind, attempt }) => kind.resend === 'unchanged' || attempt !== null,
+      ({ kind, attempt }) => kind.resend === 'as-is' || attempt !== null,
     );
     if (canRepeat && open.length < inFlight.size) {
       // An operation has already timed out on this connection, and the others can be resent. So try

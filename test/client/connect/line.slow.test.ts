@@ -85,7 +85,7 @@ describe('a write', () => {
   it('is uncertain when the client is destroyed before the answer, and a read is not', async () => {
     const { line, run, seen } = lineTo(() => new Promise(() => {}));
     await line.start();
-    const outcomes = [run('INCR n', 'numbered'), run('GET n', 'unchanged')].map((each) =>
+    const outcomes = [run('INCR n', 'numbered'), run('GET n', 'as-is')].map((each) =>
       each.catch((error) => error),
     );
     await expect.poll(() => seen).toHaveLength(2);
@@ -139,7 +139,7 @@ describe('all commands', () => {
     const down = new ErrorReply('CLUSTERDOWN no leader is known');
     const { line, run } = lineTo((_, port) => (port === 1 ? down : port));
     await line.start();
-    expect(await run('GET k', 'unchanged')).toBe(2);
+    expect(await run('GET k', 'as-is')).toBe(2);
     line.destroy(new Error('end'));
   });
 
@@ -148,7 +148,7 @@ describe('all commands', () => {
     const answer: Answer = (words, port) => (port === 1 && words[0] === 'GET' ? lags : port);
     const { line, run } = lineTo(answer);
     await line.start();
-    const read = run('GET k', 'unchanged');
+    const read = run('GET k', 'as-is');
     expect(await run('INCR n', 'numbered')).toBe(1);
     expect(await read).toBe(2);
     line.destroy(new Error('end'));
@@ -157,15 +157,15 @@ describe('all commands', () => {
   it('leave a connection that hangs, though its node answers on others', async () => {
     const { line, run } = lineTo((_, __, nth) => (nth === 1 ? new Promise(() => {}) : nth));
     await line.start();
-    await expect(run('GET k', 'unchanged', 1)).rejects.toThrow('GET K was not executed');
-    expect(await run('GET k', 'unchanged', 60_000)).toBeGreaterThan(1);
+    await expect(run('GET k', 'as-is', 1)).rejects.toThrow('GET K was not executed');
+    expect(await run('GET k', 'as-is', 60_000)).toBeGreaterThan(1);
     line.destroy(new Error('end'));
   });
 
   it('do not end while the process is busy and cannot read the answer', async () => {
     const { line, run } = lineTo(() => new Promise((resolve) => setTimeout(resolve, 250, 'v')));
     await line.start();
-    const answer = run('GET k', 'unchanged', 500);
+    const answer = run('GET k', 'as-is', 500);
     await new Promise((resolve) => setImmediate(resolve));
     for (const endMs = performance.now() + 1500; performance.now() < endMs; );
     expect(await answer).toBe('v');
@@ -175,7 +175,7 @@ describe('all commands', () => {
   it('end in time', async () => {
     const { line, run } = lineTo(() => new Promise(() => {}));
     await line.start();
-    await expect(run('GET k', 'unchanged', 1)).rejects.toThrow('GET K was not executed');
+    await expect(run('GET k', 'as-is', 1)).rejects.toThrow('GET K was not executed');
     await expect(run('INCR n', 'numbered', 1)).rejects.toThrow(UncertainError);
     line.destroy(new Error('end'));
   });
