@@ -2,7 +2,8 @@
 
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { shardNameAt } from '../src/admin/shards/one-shard.js';
-import { exportRdb, lostKeysText } from '../src/move/export/cluster-rdb.js';
+import { exportRdb } from '../src/move/export/cluster-rdb.js';
+import { lostKeysText } from '../src/move/export/left-out.js';
 import { exportLive } from '../src/move/export/live-export.js';
 import { readShardsRdb } from '../src/move/export/shards-rdb.js';
 import type { TargetName } from '../src/move/rdb/targets.js';

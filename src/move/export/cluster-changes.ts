@@ -13,8 +13,9 @@ import { limits } from '../../limits.js';
 import type { Word } from '../../resp/words.js';
 import type { ChangeSink, KeysAndChanges, SaveCopy } from '../psync/keys-and-changes.js';
 import type { TargetName } from '../rdb/targets.js';
-import { type ExportOptions, exportRdb, lostKeysText } from './cluster-rdb.js';
+import { type ExportOptions, exportRdb } from './cluster-rdb.js';
 import { type Edit, type EditBatch, readBatch, SentStates } from './edit-batch.js';
+import { lostKeysText } from './left-out.js';
 import { TargetCommands } from './target-commands.js';
 
 /** The reply timeout is long, because a reply may contain a value of hundreds of megabytes. */

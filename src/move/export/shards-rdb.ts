@@ -8,7 +8,8 @@ import { readBackup } from '../../admin/restore/restore.js';
 import { type FixedShard, readShards } from '../../admin/shard-backup/read-shards.js';
 import { RdbFile } from '../rdb/rdb-writer.js';
 import { keyIn, Verdict } from '../verdict/verdict.js';
-import { type ExportOptions, indexLines, laterVersionAdvice, loseParts } from './cluster-rdb.js';
+import type { ExportOptions } from './cluster-rdb.js';
+import { indexLines, laterVersionAdvice, loseParts } from './left-out.js';
 
 export interface ShardsExport {
   readonly keys: number;

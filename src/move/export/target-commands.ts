@@ -16,8 +16,8 @@ import {
 } from '../rdb/targets.js';
 import { repeatableAsReplicated } from '../repeatable-commands.js';
 import { keyIn, Verdict } from '../verdict/verdict.js';
-import { laterVersionAdvice, loseParts, partsOfKey } from './cluster-rdb.js';
 import type { Edit } from './edit-batch.js';
+import { laterVersionAdvice, loseParts, partsOfKey } from './left-out.js';
 
 type KeyName = readonly [database: number, key: Buffer];
 

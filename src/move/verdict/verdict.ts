@@ -16,7 +16,7 @@ const kinds = ['key', 'part', 'functions', 'user', 'database', 'other'] as const
 export type Kind = (typeof kinds)[number];
 
 /** Identifies a loss, so that it is only counted once and can be cleared later. */
-export interface Thing {
+export interface LossId {
   readonly kind: Kind;
   /** The database of a key. */
   readonly database?: number;
@@ -24,7 +24,7 @@ export interface Thing {
   readonly name?: string;
 }
 
-export function keyIn(database: number, key: Uint8Array | string): Thing {
+export function keyIn(database: number, key: Uint8Array | string): LossId {
   const name = typeof key === 'string' ? key : Buffer.from(key).toString('latin1');
   return { kind: 'key', database, name };
 }
@@ -71,7 +71,7 @@ export class Verdict {
   }
 
   /** Records a loss. `line` says what is missing and why, and `advice` what to do, if anything. */
-  lose({ kind, database = 0, name = '' }: Thing, line: string, advice = ''): void {
+  lose({ kind, database = 0, name = '' }: LossId, line: string, advice = ''): void {
     const group = this.groupOf(kind, database);
     const id = idOf(name);
     const earlierLoss = group.named.get(id);
@@ -86,13 +86,13 @@ export class Verdict {
   }
 
   /** Clears a loss, if it was recorded, because the item has since been copied or deleted. */
-  resolve({ kind, database = 0, name = '' }: Thing): void {
+  resolve({ kind, database = 0, name = '' }: LossId): void {
     if (this.names === 0) return;
     if (this.groups.get(`${kind} ${database}`)?.named.delete(idOf(name))) this.names--;
   }
 
-  /** Returns whether this thing is known to be lost. */
-  has({ kind, database = 0, name = '' }: Thing): boolean {
+  /** Returns whether this loss has been recorded. */
+  has({ kind, database = 0, name = '' }: LossId): boolean {
     return this.names > 0 && this.groups.get(`${kind} ${database}`)?.named.has(idOf(name)) === true;
   }
 
