@@ -6,8 +6,8 @@ import { exportRdb } from '../src/move/export/cluster-rdb.js';
 import { lostKeysText } from '../src/move/export/left-out.js';
 import { exportLive } from '../src/move/export/live-export.js';
 import { readShardsRdb } from '../src/move/export/shards-rdb.js';
+import { LossLedger } from '../src/move/losses/loss-ledger.js';
 import type { TargetName } from '../src/move/rdb/targets.js';
-import { Verdict } from '../src/move/verdict/verdict.js';
 import { checkBackupTarget } from '../src/storage/backup-file.js';
 import { anyShardOf, nodesOf } from './connection-options.js';
 import { checkOutput, outputOf } from './data-files.js';
@@ -33,25 +33,25 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   const target = options.for ?? 'redis7.0';
   if (options.allShards) return exportShards(file, options, target);
   const request = { nodes: nodesOf(options), operator: terminal(), target };
-  const verdict = new Verdict(say);
-  const { index, keys, indexes } = await exportRdb(request, verdict, outputOf(file).write);
-  for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
+  const ledger = new LossLedger(say);
+  const { index, keys, indexes } = await exportRdb(request, ledger, outputOf(file).write);
+  for (const line of indexes) ledger.lose({ kind: 'other', name: line }, line);
   say(`Exported ${keys} keys for ${target} (log index ${index})`);
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null)
     say(`This export only covers shard ${shard}. To export all shards, use --all-shards`);
-  verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}; see the list above`, {
+  ledger.check(`${lostKeysText(ledger) || 'indexes were left out'}; see the list above`, {
     isListed: true,
   });
 }
 
 async function exportShards(file: string, options: ExportOptions, target: TargetName) {
   const request = { nodes: anyShardOf(options), operator: terminal(), target };
-  const { keys, names, atMs, verdict } = await readShardsRdb(request, outputOf(file));
+  const { keys, names, atMs, ledger } = await readShardsRdb(request, outputOf(file));
   const time = new Date(atMs).toISOString();
   say(`Exported ${keys} keys from shards ${names.join(', ')} for ${target} (as of ${time})`);
-  verdict.check(
-    `${lostKeysText(verdict) || 'indexes or functions were left out'}; see the list above`,
+  ledger.check(
+    `${lostKeysText(ledger) || 'indexes or functions were left out'}; see the list above`,
     {
       isListed: true,
     },

@@ -8,8 +8,8 @@ import { contentOf, importKeys } from '../src/move/import/import-keys.js';
 import type { RdbContent } from '../src/move/import/rdb-content.js';
 import { checkInputFile } from '../src/move/import/wrong-input.js';
 import type { LiveImportOptions } from '../src/move/live-import/live-import.js';
+import { LossLedger } from '../src/move/losses/loss-ledger.js';
 import { isSource, type SourceOptions } from '../src/move/source/source-url.js';
-import { Verdict } from '../src/move/verdict/verdict.js';
 import { anyShardOf } from './connection-options.js';
 import { inputOf } from './data-files.js';
 import { print, say, terminal } from './terminal.js';
@@ -40,14 +40,14 @@ export async function checkFile(name: string, options: ImportOptions): Promise<v
   checkInputFile(name);
   const file = inputOf(name);
   const choice = new Choice(options);
-  const verdict = new Verdict(print);
-  const content = await contentOf(file, choice, say, verdict);
+  const ledger = new LossLedger(print);
+  const content = await contentOf(file, choice, say, ledger);
   if (content === null) {
     throw new CommandError(`'import check' needs an RDB file, and ${file.name} is not one`, 2);
   }
-  print(`The file is ${verdict.isEmpty ? 'complete and ' : ''}undamaged.`);
+  print(`The file is ${ledger.isEmpty ? 'complete and ' : ''}undamaged.`);
   printContent(content, choice.isAll);
-  verdict.check('an import would skip the items listed above', { isListed: true });
+  ledger.check('an import would skip the items listed above', { isListed: true });
 }
 
 function printContent(content: RdbContent, takesFunctions: boolean): void {

@@ -4,12 +4,12 @@ import { KiB, MiB } from '../limits.js';
 export const moveLimits = {
   /** Maximum number of refused lines that an import's result lists with their reasons. */
   importRefusalsMax: 1000,
-  /** Maximum number of lost keys that a verdict remembers by name. */
-  verdictNamesMax: 10_000,
-  /** Maximum length of a key name or message that a verdict stores. */
-  verdictLineLengthMax: 1000,
-  /** Maximum number of losses of each kind that a verdict's report lists. */
-  verdictShownMax: 20,
+  /** Maximum number of lost keys that a ledger remembers by name. */
+  ledgerNamesMax: 10_000,
+  /** Maximum length of a key name or message that a ledger stores. */
+  ledgerLineLengthMax: 1000,
+  /** Maximum number of losses of each kind that a ledger's report lists. */
+  ledgerShownMax: 20,
   /** Maximum number of consecutive failed full syncs. Each attempt makes the source fork. */
   importFullCopiesMax: 5,
   /** Maximum number of large values for which a live import replays commands instead of copying. */

@@ -6,11 +6,11 @@ import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
 import { moveLimits } from '../limits.js';
+import { keyIn, type LossLedger } from '../losses/loss-ledger.js';
 import { lacksKey, showsBlessing } from '../rdb/blessings.js';
 import { shownKey } from '../rdb/shown-key.js';
 import type { Scope } from '../source/changes.js';
 import { isForbidden, type SourceReader } from '../source/source-reader.js';
-import { keyIn, type Verdict } from '../verdict/verdict.js';
 import { type Ask, type Parts, readerOf, unlessUnknown } from './value-readers.js';
 
 /** The number of keys that are compared concurrently. */
@@ -44,7 +44,7 @@ export interface ComparisonOptions {
   readonly hasExpireTime: boolean;
   /** Set if the source knows BLESS. Otherwise, the cluster's blessings don't count. */
   readonly hasBless?: boolean;
-  readonly verdict: Verdict;
+  readonly ledger: LossLedger;
   /** The delay before keys that differ are compared again. */
   readonly pauseMs?: number;
 }
@@ -57,13 +57,13 @@ export class Comparison {
 
   constructor(private readonly options: ComparisonOptions) {}
 
-  /** Adds all differences to the verdict. */
+  /** Adds all differences to the ledger. */
   async run(): Promise<void> {
-    const { pauseMs = usualPauseMs, scope, verdict } = this.options;
+    const { pauseMs = usualPauseMs, scope, ledger } = this.options;
     for (const database of scope.databases) await this.compareDatabase(database);
     if (this.count > moveLimits.compareDifferencesMax) {
       const line = 'too many keys differ, so the others were not compared';
-      verdict.lose({ kind: 'other', name: 'not compared' }, line);
+      ledger.lose({ kind: 'other', name: 'not compared' }, line);
     }
     for (let tries = 1; tries < triesMax && this.count > 0; tries++) {
       await sleep(pauseMs);
@@ -75,7 +75,7 @@ export class Comparison {
       const inDatabase = database === 0 ? '' : ` in database ${database}`;
       for (const [name, reason] of reasons) {
         const key = shownKey(Buffer.from(name, 'latin1'));
-        verdict.lose(keyIn(database, name), `'${key}'${inDatabase} ${reason}`);
+        ledger.lose(keyIn(database, name), `'${key}'${inDatabase} ${reason}`);
       }
     }
   }

@@ -74,8 +74,8 @@ export class ClusterChanges implements KeysAndChanges {
   constructor(private readonly options: ChangesOptions) {}
 
   /** Throws CommandError if the followers lack keys. */
-  checkVerdict(): void {
-    this.commands?.verdict.check('the server is missing data that could not be sent:');
+  checkLosses(): void {
+    this.commands?.ledger.check('the server is missing data that could not be sent:');
   }
 
   /** Throws CommandError if the changes cannot be read, for example for lack of a permission. */
@@ -110,13 +110,13 @@ export class ClusterChanges implements KeysAndChanges {
   async copy(save: SaveCopy, onAligned: () => void): Promise<void> {
     while (this.held !== null) await sleep(checkMs);
     const held: Held = { edits: [], bytes: 0, failure: null };
-    const { target, verdict } = this.commands!;
+    const { target, ledger } = this.commands!;
     this.held = held;
     // A snapshot is read to the end even after `held.failure` is set, but it won't be used. So
     // don't record the keys that it skips as losses. After SWAPDB, for example, they would be
     // listed under the wrong database.
-    const lose: typeof verdict.lose = (...loss) => {
-      if (held.failure === null) verdict.lose(...loss);
+    const lose: typeof ledger.lose = (...loss) => {
+      if (held.failure === null) ledger.lose(...loss);
     };
     try {
       const { index, indexes } = await exportRdb({ ...this.options, target }, { lose }, save);
@@ -140,8 +140,8 @@ export class ClusterChanges implements KeysAndChanges {
     // We also have to wait for the keys that get another try.
     if (this.commands!.checkLeftOut()) await this.proven();
     if (this.isClosed) return 'the export has ended';
-    const { verdict } = this.commands!;
-    return verdict.isEmpty ? null : [lostKeysText(verdict), ...verdict.advice()].join('. ');
+    const { ledger } = this.commands!;
+    return ledger.isEmpty ? null : [lostKeysText(ledger), ...ledger.advice()].join('. ');
   }
 
   private async proven(): Promise<void> {

@@ -7,9 +7,9 @@ import { progress, readCluster } from '../../admin/backup/read-cluster.js';
 import type { NodeFinder } from '../../admin/client/nodes.js';
 import type { Operator } from '../../admin/operator.js';
 import { readBackup } from '../../admin/restore/restore.js';
+import { keyIn, type LossLedger } from '../losses/loss-ledger.js';
 import { writeRdb } from '../rdb/rdb-writer.js';
 import type { TargetName } from '../rdb/targets.js';
-import { keyIn, type Verdict } from '../verdict/verdict.js';
 import { indexLines, laterVersionAdvice, loseParts } from './left-out.js';
 
 export interface ExportOptions {
@@ -22,11 +22,11 @@ export interface ExportOptions {
 /**
  * Passes the cluster's keys and functions to `save` as an RDB file. If the node fails meanwhile,
  * `save` is called again and must start over. Keys that the target can't read are recorded in the
- * verdict. `indexes` is the result of indexLines().
+ * ledger. `indexes` is the result of indexLines().
  */
 export async function exportRdb(
   { nodes, operator, target }: ExportOptions,
-  verdict: Pick<Verdict, 'lose'>,
+  ledger: Pick<LossLedger, 'lose'>,
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<{ readonly index: number; readonly keys: number; readonly indexes: string[] }> {
   let result = { index: 0, keys: 0, indexes: [] as string[] };
@@ -36,10 +36,10 @@ export async function exportRdb(
     let leftOut = 0;
     const onLeftOut = (database: number, key: Uint8Array, line: string) => {
       leftOut++;
-      verdict.lose(keyIn(database, key), line, laterVersionAdvice);
+      ledger.lose(keyIn(database, key), line, laterVersionAdvice);
     };
     await save(
-      asStream(writeRdb(machine, target, onLeftOut, (...lost) => loseParts(verdict, ...lost))),
+      asStream(writeRdb(machine, target, onLeftOut, (...lost) => loseParts(ledger, ...lost))),
     );
     const indexes = indexLines(machine);
     result = { index: head.index, keys: machine.keyspace.size - leftOut, indexes };

@@ -2,9 +2,9 @@
 
 import { indexNameOf, indexPrefix } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
+import { keyIn, type LossId, type LossLedger } from '../losses/loss-ledger.js';
 import { blessingPart } from '../rdb/rdb-writer.js';
 import { shownKey, withDatabase } from '../rdb/shown-key.js';
-import { keyIn, type LossId, type Verdict } from '../verdict/verdict.js';
 
 export const laterVersionAdvice = 'If the server can read them, specify its version with --for.';
 /**
@@ -18,7 +18,7 @@ const blessingAdvice =
   'If the target runs Redis 8.12, use --for redis8.12 to export the blessings. Otherwise, remove ' +
   'them with BLESS CLEAR.';
 
-/** Identifies, in a verdict, a key that was exported without some of its parts. */
+/** Identifies, in a ledger, a key that was exported without some of its parts. */
 export const partsOfKey = (database: number, key: Uint8Array | string): LossId => ({
   ...keyIn(database, key),
   kind: 'part',
@@ -26,13 +26,13 @@ export const partsOfKey = (database: number, key: Uint8Array | string): LossId =
 
 /** Records that the target receives a key without these parts, such as newer stream features. */
 export function loseParts(
-  verdict: Pick<Verdict, 'lose'>,
+  ledger: Pick<LossLedger, 'lose'>,
   database: number,
   key: Uint8Array,
   parts: readonly string[],
 ): void {
   const line = withDatabase(`'${shownKey(key)}' is missing ${parts.join(', and ')}`, database);
-  verdict.lose(
+  ledger.lose(
     partsOfKey(database, key),
     line,
     parts.includes(blessingPart) ? blessingAdvice : partsAdvice,
@@ -40,8 +40,8 @@ export function loseParts(
 }
 
 /** Describes how many keys the target is missing or has only in part. */
-export function lostKeysText(verdict: Verdict): string {
-  const [keys, parts] = [verdict.count('key'), verdict.count('part')];
+export function lostKeysText(ledger: LossLedger): string {
+  const [keys, parts] = [ledger.count('key'), ledger.count('part')];
   const leftOut = keys === 0 ? [] : [`${keys} keys were left out`];
   return [...leftOut, ...(parts === 0 ? [] : [`${parts} keys are incomplete`])].join(', and ');
 }

@@ -57,7 +57,7 @@ export async function exportLive(
   clearInterval(timer);
   changes.close();
   await server.close();
-  changes.checkVerdict();
+  changes.checkLosses();
 }
 
 /** Parses HOST:PORT, or a bare port number, which means that port on 127.0.0.1. */

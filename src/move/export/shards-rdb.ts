@@ -6,8 +6,8 @@ import { progress } from '../../admin/backup/read-cluster.js';
 import type { Operator, Output } from '../../admin/operator.js';
 import { readBackup } from '../../admin/restore/restore.js';
 import { type FixedShard, readShards } from '../../admin/shard-backup/read-shards.js';
+import { keyIn, LossLedger } from '../losses/loss-ledger.js';
 import { RdbFile } from '../rdb/rdb-writer.js';
-import { keyIn, Verdict } from '../verdict/verdict.js';
 import type { ExportOptions } from './cluster-rdb.js';
 import { indexLines, laterVersionAdvice, loseParts } from './left-out.js';
 
@@ -18,7 +18,7 @@ export interface ShardsExport {
   /** The moment that the export shows, in Unix milliseconds. */
   readonly atMs: number;
   /** Records everything that was left out of the file. */
-  readonly verdict: Verdict;
+  readonly ledger: LossLedger;
 }
 
 /** The function libraries already written to the file, by name, and the shard each came from. */
@@ -30,19 +30,19 @@ export async function readShardsRdb(
 ): Promise<ShardsExport> {
   let result!: ShardsExport;
   await readShards(nodes, operator, output, async ({ shards, atMs }) => {
-    const verdict = new Verdict(operator.say);
+    const ledger = new LossLedger(operator.say);
     const file = new RdbFile(
       target,
-      (database, key, line) => verdict.lose(keyIn(database, key), line, laterVersionAdvice),
-      (...lost) => loseParts(verdict, ...lost),
+      (database, key, line) => ledger.lose(keyIn(database, key), line, laterVersionAdvice),
+      (...lost) => loseParts(ledger, ...lost),
     );
     async function* pieces(): AsyncGenerator<Uint8Array, void, void> {
       const libraries: Libraries = new Map();
-      for (const shard of shards) yield* piecesOf(shard, file, libraries, verdict, operator);
+      for (const shard of shards) yield* piecesOf(shard, file, libraries, ledger, operator);
       yield* file.end();
     }
     await output.write(pieces());
-    result = { keys: file.keys, names: shards.map(({ name }) => name), atMs, verdict };
+    result = { keys: file.keys, names: shards.map(({ name }) => name), atMs, ledger };
   });
   return result;
 }
@@ -51,7 +51,7 @@ async function* piecesOf(
   { name: shard, source: { address, pieces } }: FixedShard,
   file: RdbFile,
   libraries: Libraries,
-  verdict: Verdict,
+  ledger: LossLedger,
   { say }: Operator,
 ): AsyncGenerator<Uint8Array, void, void> {
   const report = progress(`${shard}: read`, say);
@@ -62,7 +62,7 @@ async function* piecesOf(
       libraries.set(name, { source, shard });
       yield* file.libraries([source]);
     } else if (first.source !== source) {
-      verdict.lose(
+      ledger.lose(
         { kind: 'functions', name: `${shard} ${name}` },
         `shard ${shard}'s library '${name}' was left out: the file contains the version ` +
           `from shard ${first.shard}`,
@@ -70,5 +70,5 @@ async function* piecesOf(
     }
   }
   yield* file.keysOf(machine);
-  for (const line of indexLines(machine)) verdict.lose({ kind: 'other', name: line }, line);
+  for (const line of indexLines(machine)) ledger.lose({ kind: 'other', name: line }, line);
 }

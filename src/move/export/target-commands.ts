@@ -3,6 +3,7 @@
  * and keeps track of the keys that the target can't receive.
  */
 import { newerParts, releasedConsumer } from '../../statemachine/api/payloads.js';
+import { keyIn, LossLedger } from '../losses/loss-ledger.js';
 import type { Command } from '../psync/keys-and-changes.js';
 import { blessing } from '../rdb/blessings.js';
 import { leftOutLine, lostBlessing, payloadOf } from '../rdb/rdb-writer.js';
@@ -15,14 +16,13 @@ import {
   targetNamed,
 } from '../rdb/targets.js';
 import { repeatableAsReplicated } from '../repeatable-commands.js';
-import { keyIn, Verdict } from '../verdict/verdict.js';
 import type { Edit } from './edit-batch.js';
 import { laterVersionAdvice, loseParts, partsOfKey } from './left-out.js';
 
 type KeyName = readonly [database: number, key: Buffer];
 
 export class TargetCommands {
-  readonly verdict: Verdict;
+  readonly ledger: LossLedger;
   private readonly server: Target;
   /** Keys whose edits are dropped until their whole state arrives. */
   private readonly needed = new Map<string, KeyName>();
@@ -33,7 +33,7 @@ export class TargetCommands {
     readonly target: TargetName,
     onLoss: (line: string) => void,
   ) {
-    this.verdict = new Verdict(onLoss);
+    this.ledger = new LossLedger(onLoss);
     this.server = targetNamed(target)!;
   }
 
@@ -44,8 +44,8 @@ export class TargetCommands {
 
   /** Call this when all of the target's keys, or those in one database, are deleted or replaced. */
   forgetLosses(database?: number): void {
-    this.verdict.resolveAll('key', database);
-    this.verdict.resolveAll('part', database);
+    this.ledger.resolveAll('key', database);
+    this.ledger.resolveAll('part', database);
   }
 
   /**
@@ -53,7 +53,7 @@ export class TargetCommands {
    * keys, whose missing parts may have expired. Returns true if any keys are wanted.
    */
   checkLeftOut(): boolean {
-    for (const [database, name] of this.verdict.keys('part')) {
+    for (const [database, name] of this.ledger.keys('part')) {
       const key = Buffer.from(name, 'latin1');
       this.needed.set(idOf({ database, key }), [database, key]);
     }
@@ -72,17 +72,17 @@ export class TargetCommands {
     if (this.needed.size > 0) this.needed.delete(idOf(edit));
     const { payload, lost = [] } = form === 'dump' ? payloadOf(this.target, value as Buffer) : {};
     const parts = payload === null ? [] : [...lost, ...lostBlessing(this.server, isBlessed)];
-    if (parts.length > 0) loseParts(this.verdict, database, key, parts);
-    else this.verdict.resolve(partsOfKey(database, key));
+    if (parts.length > 0) loseParts(this.ledger, database, key, parts);
+    else this.ledger.resolve(partsOfKey(database, key));
     if (payload === null) {
-      this.verdict.lose(
+      this.ledger.lose(
         keyIn(database, key),
         leftOutLine(database, key, value as Buffer),
         laterVersionAdvice,
       );
       return [['DEL', key]];
     }
-    this.verdict.resolve(keyIn(database, key));
+    this.ledger.resolve(keyIn(database, key));
     if (form === 'gone') return [['DEL', key]];
     const command =
       payload === undefined
@@ -96,7 +96,7 @@ export class TargetCommands {
     const { database, key, value } = edit;
     const id = idOf(edit);
     if (this.needed.has(id)) return [];
-    if (this.verdict.has(keyIn(database, key))) {
+    if (this.ledger.has(keyIn(database, key))) {
       this.changedLeftOut.set(id, [database, key]);
       return [];
     }
@@ -124,7 +124,7 @@ export class TargetCommands {
     }
     // Downgrade stream commands for older servers that lack idempotent producers and XNACK.
     if ((name === 'xidmprecord' || name === 'xnack') && kindMax < releasedEntriesKind) {
-      loseParts(this.verdict, database, words[1]!, [newerParts[name]]);
+      loseParts(this.ledger, database, words[1]!, [newerParts[name]]);
       if (name === 'xidmprecord') return [];
       // The cluster always sends `xnack key group FAIL IDS 1 id RETRYCOUNT count FORCE`.
       const [, key, group, , , , id, , count] = words as readonly Buffer[];

@@ -10,10 +10,10 @@ import { type Input, type Operator, reportEveryMs, sizeText } from '../../admin/
 import { FileError } from '../file-error.js';
 import { importFile } from '../files/import-file.js';
 import { type ImportResult, KeySender } from '../files/key-sender.js';
+import { Evictions } from '../losses/evictions.js';
+import { keyIn, LossLedger } from '../losses/loss-ledger.js';
+import { loseKey, loseModuleData } from '../losses/lost-keys.js';
 import { isRdb, RdbError } from '../rdb/rdb-reader.js';
-import { Evictions } from '../verdict/evictions.js';
-import { loseKey, loseModuleData } from '../verdict/lost-keys.js';
-import { keyIn, Verdict } from '../verdict/verdict.js';
 import { Choice } from './choice.js';
 import { ClusterWriter } from './cluster-writer.js';
 import { Destination } from './destination.js';
@@ -46,25 +46,25 @@ export async function importKeys(file: Input, options: ImportOptions): Promise<v
     }
     const changes = await changesBySettings(writer, content);
     if (changes !== null) await confirm(changes);
-    const verdict = new Verdict(print);
-    const evictions = new Evictions(writer.shards, verdict, evictionAdvice);
+    const ledger = new LossLedger(print);
+    const evictions = new Evictions(writer.shards, ledger, evictionAdvice);
     // If the eviction count can't be read, as without permission, import without checking it. The
     // prompt above has already warned the operator if the cluster's settings couldn't be read.
     const canCount = (await evictions.begin().catch(() => null)) !== null;
-    const result = await send(file, writer, choice, content === null, verdict, options);
+    const result = await send(file, writer, choice, content === null, ledger, options);
     if (canCount) await evictions.check();
-    say(summaryOf(result, verdict));
+    say(summaryOf(result, ledger));
   } finally {
     writer.close();
   }
 }
 
 /** Returns a summary of the import, or throws it as a CommandError if anything is missing. */
-function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verdict: Verdict) {
+function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, ledger: LossLedger) {
   const keptText = `${kept} already existed and were kept (use --replace to overwrite them)`;
   const unknownText = `${notKnown} may not have been imported (import again with --replace)`;
-  // A child verdict that prints nothing, because the summary already mentions these counts.
-  const counted = verdict.part(() => {});
+  // A child ledger that prints nothing, because the summary already mentions these counts.
+  const counted = ledger.part(() => {});
   if (kept > 0) counted.lose({ kind: 'other', name: 'kept' }, keptText);
   if (notKnown > 0) counted.lose({ kind: 'other', name: 'not known' }, unknownText);
   const text = [
@@ -74,7 +74,7 @@ function summaryOf({ set, kept, expired, refused, notKnown }: ImportResult, verd
     ...(expired === 0 ? [] : [`${expired} had expired`]),
     ...(refused === 0 ? [] : [`${refused} were refused (listed above)`]),
   ].join(', ');
-  verdict.check(text, { isListed: true });
+  ledger.check(text, { isListed: true });
   return text;
 }
 
@@ -86,11 +86,11 @@ export async function contentOf(
   file: Input,
   choice: Choice,
   say: Operator['say'],
-  verdict: Verdict | null = null,
+  ledger: LossLedger | null = null,
 ): Promise<RdbContent | null> {
   const isWanted = (database: number, key: Uint8Array) =>
     choice.databaseOf(database) !== null && choice.isWanted(key);
-  const content = new RdbContent(isWanted, Date.now(), verdict);
+  const content = new RdbContent(isWanted, Date.now(), ledger);
   let isFirst = true;
   try {
     for await (const part of partsOf(file, 'checked', say)) {
@@ -100,8 +100,8 @@ export async function contentOf(
     }
     if (isFirst) return null;
     content.end();
-    if (verdict !== null && choice.isAll) {
-      for (const name of content.modules) loseModuleData(verdict, name);
+    if (ledger !== null && choice.isAll) {
+      for (const name of content.modules) loseModuleData(ledger, name);
     }
     // Since Redis 7, an append-only file has an RDB base file, with later writes in other files.
     if (content.fields.get('aof-base') === '1') {
@@ -123,7 +123,7 @@ async function send(
   choice: Choice,
   /** Whether errors should include line numbers. */
   hasLines: boolean,
-  verdict: Verdict,
+  ledger: LossLedger,
   options: ImportOptions,
 ): Promise<ImportResult> {
   const { say } = options.operator;
@@ -132,9 +132,9 @@ async function send(
     keysAtOnce,
     onRefusal: ({ line, why }, { database, key }) => {
       const text = hasLines ? `line ${line}: ${why}` : why;
-      if (key !== undefined) loseKey(verdict, database!, key, text);
+      if (key !== undefined) loseKey(ledger, database!, key, text);
       // A refused line, function library or module record has no key, so make up a unique name.
-      else verdict.lose(keyIn(-1, `${line} ${why}`), text);
+      else ledger.lose(keyIn(-1, `${line} ${why}`), text);
     },
   });
   const { databaseOf, isAll, isWanted } = choice;

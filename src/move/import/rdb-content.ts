@@ -2,10 +2,10 @@
 
 import { typeOfKind } from '../../statemachine/api/values.js';
 import { whyLeftOut } from '../files/rdb-import.js';
+import type { LossLedger } from '../losses/loss-ledger.js';
+import { loseKey } from '../losses/lost-keys.js';
 import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';
 import { shownKey } from '../rdb/shown-key.js';
-import { loseKey } from '../verdict/lost-keys.js';
-import type { Verdict } from '../verdict/verdict.js';
 
 /** The memory of a key in addition to its name and value (docs/operate/eviction.md). */
 const keyBytes = 56;
@@ -37,7 +37,7 @@ export class RdbContent {
     private readonly isWanted: (database: number, key: Uint8Array) => boolean,
     private readonly nowMs: number,
     /** Records the keys that can't be imported. Null if the import itself will report them. */
-    private readonly verdict: Verdict | null = null,
+    private readonly ledger: LossLedger | null = null,
   ) {}
 
   /** Throws RdbError if the file is damaged. */
@@ -67,7 +67,7 @@ export class RdbContent {
     const why = whyLeftOut(record);
     if (why !== null) {
       this.leftOut++;
-      if (this.verdict !== null) loseKey(this.verdict, database, key, `'${shownKey(key)}' ${why}`);
+      if (this.ledger !== null) loseKey(this.ledger, database, key, `'${shownKey(key)}' ${why}`);
       return;
     }
     const { name } = typeOfKind(kind, record.module)!;

@@ -1,7 +1,7 @@
 /**
  * Covers everything in a live import that isn't an individual key. It copies functions, users and
  * search indexes, checks for unsupported databases, evictions and slot migrations in a source Redis
- * Cluster, and records any resulting losses in the verdict.
+ * Cluster, and records any resulting losses in the ledger.
  */
 
 import { z } from 'zod';
@@ -9,13 +9,13 @@ import { CommandError } from '../../admin/command-error.js';
 import { Choice } from '../import/choice.js';
 import type { ClusterWriter } from '../import/cluster-writer.js';
 import type { ImportOptions } from '../import/import-options.js';
+import { Evictions } from '../losses/evictions.js';
+import type { LossLedger } from '../losses/loss-ledger.js';
 import type { Sources } from '../source/both-sides.js';
 import type { Scope } from '../source/changes.js';
 import { databasesOutside } from '../source/databases.js';
 import type { SourceReader } from '../source/source-reader.js';
 import { slotsOf } from '../source/source-server.js';
-import { Evictions } from '../verdict/evictions.js';
-import type { Verdict } from '../verdict/verdict.js';
 import { FunctionCopier } from './functions.js';
 import { IndexCopier } from './search-indexes.js';
 import { UserCopier } from './users.js';
@@ -42,7 +42,7 @@ export interface AuditOptions extends Sources {
   /** One for each source. */
   readonly readers: readonly SourceReader[];
   readonly scope: Scope;
-  readonly verdict: Verdict;
+  readonly ledger: LossLedger;
 }
 
 export class Audit {
@@ -62,17 +62,17 @@ export class Audit {
   private last: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly options: AuditOptions) {
-    const { request, sources, verdict, writer } = options;
+    const { request, sources, ledger, writer } = options;
     this.isWhole = new Choice(request).isAll;
     const { shards } = writer;
     const [{ user }, replaces] = [sources[0]!.login, request.replace === true];
-    this.users = shards.map((shard) => new UserCopier(shard, verdict.part(), user));
-    this.functions = shards.map((shard) => new FunctionCopier(shard, verdict.part(), replaces));
+    this.users = shards.map((shard) => new UserCopier(shard, ledger.part(), user));
+    this.functions = shards.map((shard) => new FunctionCopier(shard, ledger.part(), replaces));
     this.indexes = shards.map((shard, at) => {
       const isOwn = (name: Buffer) => writer.destination.ownerOf(name) === at;
-      return new IndexCopier(() => shard.another(), verdict.part(), isOwn);
+      return new IndexCopier(() => shard.another(), ledger.part(), isOwn);
     });
-    this.evictions = new Evictions(shards, verdict, `Raise maxmemory and maxkeys, ${again}`);
+    this.evictions = new Evictions(shards, ledger, `Raise maxmemory and maxkeys, ${again}`);
   }
 
   /** Messages about users and passwords that the operator must act on before the switch. */
@@ -161,13 +161,13 @@ export class Audit {
   }
 
   private async checkDatabases(): Promise<void> {
-    const { verdict } = this.options;
+    const { ledger } = this.options;
     const databases = await this.otherDatabases();
     for (const database of this.databases) {
-      if (!databases.includes(database)) verdict.resolve({ kind: 'database', database });
+      if (!databases.includes(database)) ledger.resolve({ kind: 'database', database });
     }
     for (const database of databases) {
-      verdict.lose(
+      ledger.lose(
         { kind: 'database', database },
         `the keys in database ${database} are left out, because the cluster has no such database`,
         'Move these keys to other databases at the source, or select databases with --db.',
@@ -183,7 +183,7 @@ export class Audit {
   private async checkSlots(): Promise<void> {
     const slots = await this.readSlots();
     if (slots === this.slots && !slots.includes('[')) return;
-    this.options.verdict.lose(
+    this.options.ledger.lose(
       { kind: 'other', name: 'slots' },
       "slots have moved between the source's masters, so keys in those slots may be out of date",
       `Once all slot migrations have finished, ${again} Add --replace if it asks for that.`,

@@ -14,6 +14,8 @@ import { importFile } from '../files/import-file.js';
 import { KeySender, type Send } from '../files/key-sender.js';
 import { RdbContent } from '../import/rdb-content.js';
 import { moveLimits } from '../limits.js';
+import type { LossLedger } from '../losses/loss-ledger.js';
+import { loseKey, loseModuleData } from '../losses/lost-keys.js';
 import { RdbError } from '../rdb/rdb-reader.js';
 import { Changes, type Position, type Scope } from '../source/changes.js';
 import type { CommandKeys } from '../source/command-keys.js';
@@ -22,8 +24,6 @@ import { NoReplication, ReplicaLink } from '../source/replica-link.js';
 import type { Source } from '../source/source.js';
 import { isUnknown, withRights } from '../source/source-reader.js';
 import type { UnreportedChanges } from '../source/unreported-changes.js';
-import { loseKey, loseModuleData } from '../verdict/lost-keys.js';
-import type { Verdict } from '../verdict/verdict.js';
 import type { KeyCopier } from './key-copier.js';
 import type { LargeValues } from './large-values.js';
 import type { SavedProgress } from './saved-progress.js';
@@ -73,7 +73,7 @@ export interface FollowerOptions {
   readonly check: ((content: RdbContent | null) => Promise<void>) | null;
   /** Whether the cluster may have keys that the source lacks. */
   readonly hasOthers: boolean;
-  readonly verdict: Verdict;
+  readonly ledger: LossLedger;
   readonly onWarning: (message: string) => void;
 }
 
@@ -129,7 +129,7 @@ export class Follower {
     return `${(changes?.count ?? 0) + (round?.count ?? 0)} keys behind`;
   }
 
-  /** True while all keys are being copied or compared, so the verdict may still be incomplete. */
+  /** True while all keys are being copied or compared, so the ledger may still be incomplete. */
   get isUndecided(): boolean {
     return !this.isComplete || this.round?.isUnknown === true;
   }
@@ -270,7 +270,7 @@ export class Follower {
     if (this.changes === null) {
       this.changes = this.changesFrom(position);
       // Retry the keys that the cluster refused in an earlier run.
-      for (const [database, name] of this.options.verdict.keys()) this.changes.note(database, name);
+      for (const [database, name] of this.options.ledger.keys()) this.changes.note(database, name);
     } else if (this.changes.position.id !== position.id) this.changes.position = position;
   }
 
@@ -375,26 +375,26 @@ export class Follower {
 
   /** Sets all keys of a full copy, and deletes those that it does not have. */
   private async load({ content, offset, spool }: FullCopy): Promise<void> {
-    const { cluster, copier, large, progress, scope, verdict } = this.options;
+    const { cluster, copier, large, progress, scope, ledger } = this.options;
     this.isComplete = false;
     this.copy = null;
     // The snapshot replaces the large values, so it's no longer known which changes they include.
     large.forgetOffsets();
     if (this.needsCheck) await this.check(content);
     else progress.write(cluster, null);
-    for (const kind of ['key', 'other'] as const) verdict.resolveAll(kind);
+    for (const kind of ['key', 'other'] as const) ledger.resolveAll(kind);
     // The full copy doesn't clear the blessings of the keys that it replaces, so recopy those keys.
     for (const database of this.hasOthers ? scope.databases : []) {
       for await (const page of copier.blessedNames(database)) {
         for (const name of page) this.changes!.note(database, name);
       }
     }
-    for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
+    for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(ledger, name);
     const sender = new KeySender(this.sendCopy(offset), {
       keepsKnown: false,
       keysAtOnce,
       onRefusal: ({ why }, { database, key }) => {
-        loseKey(verdict, database!, key!, why);
+        loseKey(ledger, database!, key!, why);
         // The cluster must not keep an older value.
         if (this.hasOthers) this.changes!.note(database!, Buffer.from(key!).toString('latin1'));
       },

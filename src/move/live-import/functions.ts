@@ -1,9 +1,9 @@
 /** Keeps the cluster's function libraries in sync with the sources' during a live import. */
 
 import type { OnceWriter } from '../../admin/client/once-writer.js';
+import type { LossLedger } from '../losses/loss-ledger.js';
 import { type Libraries, librariesIn, librariesOf, listLibraries } from '../source/libraries.js';
 import { type SourceReader, withRights } from '../source/source-reader.js';
-import type { Verdict } from '../verdict/verdict.js';
 
 const advice = 'Change or delete these function libraries at the source.';
 const bytes = (text: string) => Buffer.from(text, 'latin1');
@@ -19,27 +19,27 @@ export class FunctionCopier {
 
   constructor(
     private readonly writer: Pick<OnceWriter, 'ask' | 'write'>,
-    private readonly verdict: Verdict,
+    private readonly ledger: LossLedger,
     /** True to also delete the libraries that the cluster had before the import. */
     private replaces: boolean,
   ) {}
 
   /** Reads the libraries of one source, and changes the cluster. Calls must not overlap. */
   async copy(source: string, reader: Pick<SourceReader, 'ask'>): Promise<void> {
-    // The leading space keeps a source's name from colliding with a library's in the verdict.
+    // The leading space keeps a source's name from colliding with a library's in the ledger.
     const thing = { kind: 'functions', name: ` ${source}` } as const;
     const libraries = await librariesOf(reader);
     const failure = libraries instanceof Error ? libraries : await this.take(source, libraries);
-    if (failure === null) return this.verdict.resolve(thing);
+    if (failure === null) return this.ledger.resolve(thing);
     const line = `can't copy the functions from ${source}: ${withRights(failure.message)}`;
-    this.verdict.lose(thing, line, 'Allow FUNCTION on both sides, and start the import again.');
+    this.ledger.lose(thing, line, 'Allow FUNCTION on both sides, and start the import again.');
   }
 
   private async take(source: string, libraries: Libraries): Promise<Error | null> {
-    const { copied, found, judged, verdict, writer } = this;
+    const { copied, found, judged, ledger, writer } = this;
     found.set(source, libraries);
     const wanted = new Map([...found.values()].flatMap((each) => [...each]));
-    for (const name of judged) if (!wanted.has(name)) verdict.resolve({ kind: 'functions', name });
+    for (const name of judged) if (!wanted.has(name)) ledger.resolve({ kind: 'functions', name });
     judged.clear();
     if (wanted.size + copied.size === 0 && !this.replaces) return null;
     const list = await writer.ask(listLibraries).catch((error: Error) => error);
@@ -60,8 +60,8 @@ export class FunctionCopier {
       const why = present.get(name) === code ? null : await this.load(code);
       const differs = [...found.values()].some((each) => (each.get(name) ?? code) !== code);
       const loss = why ?? (differs ? 'differs between the masters' : null);
-      if (loss === null) verdict.resolve({ kind: 'functions', name });
-      else verdict.lose({ kind: 'functions', name }, `the library ${name} ${loss}`, advice);
+      if (loss === null) ledger.resolve({ kind: 'functions', name });
+      else ledger.lose({ kind: 'functions', name }, `the library ${name} ${loss}`, advice);
     }
     return null;
   }

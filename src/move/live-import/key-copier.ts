@@ -7,6 +7,8 @@ import { tooNewPhrase } from '../../client/refusal-texts.js';
 import type { Reply } from '../../resp/reply.js';
 import { bitmapKind, openDump } from '../../statemachine/api/payloads.js';
 import { typeOfDump } from '../../statemachine/api/values.js';
+import { keyIn, type LossLedger } from '../losses/loss-ledger.js';
+import { loseKey, loseModuleData } from '../losses/lost-keys.js';
 import { blessedKeysIn, blessing, lacksKey } from '../rdb/blessings.js';
 import { shownKey } from '../rdb/shown-key.js';
 import { nameOfKind, whyBitmapIsLeftOut } from '../rdb/value-shapes.js';
@@ -18,8 +20,6 @@ import {
   scan,
 } from '../source/source-reader.js';
 import type { Step } from '../source/steps.js';
-import { loseKey, loseModuleData } from '../verdict/lost-keys.js';
-import { keyIn, type Verdict } from '../verdict/verdict.js';
 import type { LargeValues } from './large-values.js';
 import { isAboutIndexes } from './search-indexes.js';
 
@@ -42,7 +42,7 @@ export interface CopierOptions {
   /** Whether no other source has keys in the same databases of the cluster. */
   readonly isOnlySource: boolean;
   /** Records the keys that the cluster refuses, until they are deleted or successfully copied. */
-  readonly verdict: Verdict;
+  readonly ledger: LossLedger;
   readonly copyFunctions: () => Promise<void>;
   readonly onWarning: (message: string) => void;
 }
@@ -60,10 +60,10 @@ export class KeyCopier {
    * a number of keys.
    */
   async copyChanges(changes: Changes, onCopied: (keys: number) => void): Promise<void> {
-    const { copyFunctions, verdict } = this.options;
+    const { copyFunctions, ledger } = this.options;
     if (changes.haveFunctionsChanged) await copyFunctions();
     for (const name of changes.moduleCommands) {
-      if (!isAboutIndexes(name)) loseModuleData(verdict, `of ${name.toUpperCase()}`);
+      if (!isAboutIndexes(name)) loseModuleData(ledger, `of ${name.toUpperCase()}`);
     }
     for (const [database, changed] of changes.databases) {
       // An empty source is only plausible if we saw it being flushed, or missed none of its
@@ -80,9 +80,9 @@ export class KeyCopier {
     mayBeEmpty: boolean,
     onCopied: (keys: number) => void,
   ): Promise<void> {
-    const { match, isOnlySource, large, source, verdict, writer } = this.options;
+    const { match, isOnlySource, large, source, ledger, writer } = this.options;
     if (isEmptied || isUnknown) {
-      verdict.resolveAll('key', database);
+      ledger.resolveAll('key', database);
       large.forgetDatabase(database);
     }
     if (isEmptied && !isUnknown && match === null && isOnlySource) {
@@ -156,7 +156,7 @@ export class KeyCopier {
   }
 
   private async writeKey(database: number, name: string, state: FoundState): Promise<void> {
-    const { large, onWarning, verdict, writer } = this.options;
+    const { large, onWarning, ledger, writer } = this.options;
     // Until the write succeeds, it isn't known which changes the cluster's value includes.
     large.forget(database, name);
     if (state === 'elsewhere') return;
@@ -165,10 +165,10 @@ export class KeyCopier {
       const reply = await (state === null ? writer.write(['DEL', key]) : this.restore(key, state));
       if (!(reply instanceof Error)) {
         large.copied(database, name, state);
-        return verdict.resolve(keyIn(database, name));
+        return ledger.resolve(keyIn(database, name));
       }
       if (!lacksSpace.test(reply.message)) {
-        loseKey(verdict, database, name, `'${shownKey(key)}' ${whyRefused(state, reply)}`);
+        loseKey(ledger, database, name, `'${shownKey(key)}' ${whyRefused(state, reply)}`);
         // The cluster must not keep an older value.
         await writer.write(['DEL', key]);
         return;

@@ -14,6 +14,7 @@ import { Destination } from '../import/destination.js';
 import type { ImportOptions } from '../import/import-options.js';
 import { changesBySettings } from '../import/import-settings.js';
 import type { RdbContent } from '../import/rdb-content.js';
+import { LossLedger } from '../losses/loss-ledger.js';
 import { shownKey } from '../rdb/shown-key.js';
 import { findSources, openWriter, warningLog } from '../source/both-sides.js';
 import type { Scope } from '../source/changes.js';
@@ -22,7 +23,6 @@ import { enableEvents, hasEvents } from '../source/events-setting.js';
 import type { Source } from '../source/source.js';
 import { SourceReader, scan } from '../source/source-reader.js';
 import type { SourceServer } from '../source/source-server.js';
-import { Verdict } from '../verdict/verdict.js';
 import { Audit } from './audit.js';
 import { differentSettings } from './different-settings.js';
 import { AllForeignChanges, mayContinue } from './foreign-changes.js';
@@ -76,7 +76,7 @@ class LiveImport {
   private foreign: AllForeignChanges | null = null;
   private readonly only: OnlyImport;
   private readonly readers: readonly SourceReader[];
-  private readonly verdict: Verdict;
+  private readonly ledger: LossLedger;
   private audit: Audit | null = null;
   /** The connection for the audit and for other queries to the cluster. */
   private cluster: ClusterWriter | null = null;
@@ -99,7 +99,7 @@ class LiveImport {
     const names = sources.map(({ name }) => name);
     this.say = options.operator.say;
     this.name = names.join(', ');
-    this.verdict = new Verdict(options.operator.print);
+    this.ledger = new LossLedger(options.operator.print);
     this.readers = sources.map((source) => new SourceReader(source, onWarning));
     for (const reader of this.readers) reader.isInCluster = server.isCluster;
     this.only = new OnlyImport(
@@ -151,7 +151,7 @@ class LiveImport {
 
   /** Prepares the import. Throws CommandError before anything is written. */
   private async begin(): Promise<void> {
-    const { destination, onWarning, options, readers, server, sources, verdict } = this;
+    const { destination, onWarning, options, readers, server, sources, ledger } = this;
     const { match = null, db, state } = options;
     const isOnlySource = sources.length === 1 && !this.server.isCluster;
     const cluster = await openWriter(destination, onWarning);
@@ -164,7 +164,7 @@ class LiveImport {
       scope,
       server,
       sources,
-      verdict,
+      ledger,
     });
     this.audit = audit;
     await audit.begin();
@@ -181,7 +181,7 @@ class LiveImport {
           audit,
           server,
           reader: readers[at]!,
-          verdict: verdict.part(),
+          ledger: ledger.part(),
           replaces: options.replace === true,
           // Check only once, because the answer is the same for all masters of a Redis Cluster.
           mayContinue: (saved) => (answer ??= mayContinue(saved, scope, destination, options)),
@@ -321,7 +321,7 @@ class LiveImport {
       if (!isComplete) announced = null;
       else if (isDue || announced === null) {
         await this.audit!.run();
-        const { isEmpty } = this.verdict;
+        const { isEmpty } = this.ledger;
         if (isEmpty !== announced && this.canAnnounce) {
           announced = isEmpty;
           await this.announce();
@@ -352,13 +352,13 @@ class LiveImport {
 
   /** Reports whether the copy is complete, and how to switch unless that would lose data. */
   private async announce(): Promise<void> {
-    const { name, verdict } = this;
-    const { isEmpty } = verdict;
+    const { name, ledger } = this;
+    const { isEmpty } = ledger;
     if (isEmpty)
       this.say(`Complete: the cluster has all keys from ${name}, and is following every change.`);
     else
       this.say(
-        [`Incomplete: the cluster is following ${name}, but:`, ...verdict.report()].join('\n'),
+        [`Incomplete: the cluster is following ${name}, but:`, ...ledger.report()].join('\n'),
       );
     if (!isEmpty && this.options.acceptLoss !== true) {
       if (this.isWhole) this.say(acceptAdvice);
@@ -394,15 +394,15 @@ class LiveImport {
   }
 
   /**
-   * Throws if the old server must not hand over. The verdict is checked again, because the operator
+   * Throws if the old server must not hand over. The ledger is checked again, because the operator
    * may run a FAILOVER command that was printed before a loss occurred.
    */
   private async approve(): Promise<void> {
     try {
       await this.auditWithin(approveMs);
-      if (this.options.acceptLoss !== true) this.verdict.check('it would lose data:');
+      if (this.options.acceptLoss !== true) this.ledger.check('it would lose data:');
     } catch (error) {
-      const advice = this.verdict.isEmpty ? 'Try again.' : acceptAdvice;
+      const advice = this.ledger.isEmpty ? 'Try again.' : acceptAdvice;
       const { message } = error as Error;
       this.say(
         `The old server is still the master, because the switch was refused: ${message}\n${advice}`,
@@ -452,7 +452,7 @@ class LiveImport {
       progress.seen(this.foreign!.since);
       progress.end();
     }
-    this.verdict.check('stopped, and the cluster is not a complete copy:');
+    this.ledger.check('stopped, and the cluster is not a complete copy:');
     this.say(
       `Stopped. The cluster has all changes up to now, but won't receive later ones. ${next}`,
     );
@@ -461,7 +461,7 @@ class LiveImport {
   /** After the switch, replicates the cluster's changes to the old server until Ctrl-C. */
   private async lead(stopped: Promise<undefined>): Promise<void> {
     const { name } = this;
-    const has = this.verdict.isEmpty
+    const has = this.ledger.isEmpty
       ? `has every write that ${name} acknowledged`
       : `has taken over from ${name}, with the accepted loss`;
     this.say(
@@ -475,8 +475,8 @@ class LiveImport {
       );
       await stopped;
       this.say(`${name} no longer receives changes. To send them again, use 'export serve'.`);
-      this.master!.checkVerdict();
+      this.master!.checkLosses();
     }
-    this.verdict.check(`the cluster is missing data that only ${name} has:`);
+    this.ledger.check(`the cluster is missing data that only ${name} has:`);
   }
 }

@@ -78,8 +78,8 @@ export class NextMaster {
     );
   }
 
-  checkVerdict(): void {
-    this.changes.checkVerdict();
+  checkLosses(): void {
+    this.changes.checkLosses();
   }
 
   async close(): Promise<void> {

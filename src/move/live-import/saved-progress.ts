@@ -5,11 +5,11 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { z } from 'zod';
 import { CommandError } from '../../admin/command-error.js';
+import { savedLossesSchema } from '../losses/loss-ledger.js';
 import type { Position } from '../source/changes.js';
-import { savedVerdictSchema } from '../verdict/verdict.js';
 import { savedAuditSchema } from './audit.js';
 
-const findingsSchema = savedAuditSchema.extend({ losses: savedVerdictSchema });
+const findingsSchema = savedAuditSchema.extend({ losses: savedLossesSchema });
 type Findings = z.infer<typeof findingsSchema>;
 
 const schema = z.object({

@@ -5,9 +5,9 @@
 
 import { parseInfo } from '../../admin/client/info.js';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
+import type { LossLedger } from '../losses/loss-ledger.js';
 import { shownKey } from '../rdb/shown-key.js';
 import { type SourceReader, withRights } from '../source/source-reader.js';
-import type { Verdict } from '../verdict/verdict.js';
 import { definitionIn, listOf, textOf } from './index-definition.js';
 
 type Source = Pick<SourceReader, 'ask' | 'must'>;
@@ -36,7 +36,7 @@ export class IndexCopier {
   constructor(
     /** Opens a separate connection, because the one for keys may have any database selected. */
     private readonly connect: () => Promise<Writer>,
-    private readonly verdict: Verdict,
+    private readonly ledger: LossLedger,
     /** With shards, each one has a copier for the indexes whose names are in its slots. */
     private readonly isOwn: (name: Buffer) => boolean = () => true,
   ) {}
@@ -47,12 +47,12 @@ export class IndexCopier {
     const wanted = await definitionsOf(sources);
     const created = wanted instanceof Error ? wanted : await this.take(wanted);
     if (!(created instanceof Error)) {
-      this.verdict.resolve(thing);
+      this.ledger.resolve(thing);
       return created;
     }
     const why = withRights(created.message);
     const line = `the source has search indexes that cannot be copied: ${why}`;
-    this.verdict.lose(thing, line, `Allow @search on both sides. ${advice}`);
+    this.ledger.lose(thing, line, `Allow @search on both sides. ${advice}`);
     return [];
   }
 
@@ -62,7 +62,7 @@ export class IndexCopier {
   }
 
   private async take(wanted: Definitions): Promise<string[] | Error> {
-    const { copied, verdict } = this;
+    const { copied, ledger } = this;
     for (const name of wanted.keys()) if (!this.isOwn(bytes(name))) wanted.delete(name);
     if (wanted.size + copied.size === 0) return [];
     // List the cluster's indexes, because a flush may have deleted some that were copied.
@@ -83,9 +83,9 @@ export class IndexCopier {
         words && !present.has(name) ? await this.ask('FT.CREATE', name, ...words) : null;
       const shown = shownKey(bytes(name));
       if (reply instanceof Error) {
-        verdict.lose(thingOf(name), `the index '${shown}' was refused: ${reply.message}`, advice);
+        ledger.lose(thingOf(name), `the index '${shown}' was refused: ${reply.message}`, advice);
       } else {
-        verdict.resolve(thingOf(name));
+        ledger.resolve(thingOf(name));
         if (reply !== null) created.push(shown);
       }
     }

@@ -5,13 +5,13 @@
 
 import path from 'node:path';
 import type { ClusterWriter } from '../import/cluster-writer.js';
+import type { LossLedger } from '../losses/loss-ledger.js';
 import type { Position, Scope } from '../source/changes.js';
 import { CommandKeys } from '../source/command-keys.js';
 import type { Source } from '../source/source.js';
 import type { SourceReader } from '../source/source-reader.js';
 import type { SourceServer } from '../source/source-server.js';
 import { UnreportedChanges } from '../source/unreported-changes.js';
-import type { Verdict } from '../verdict/verdict.js';
 import type { Audit } from './audit.js';
 import { Follower, type FollowerOptions } from './follower.js';
 import { KeyCopier } from './key-copier.js';
@@ -36,7 +36,7 @@ export interface SourceImportOptions {
   readonly replaces: boolean;
   /** Calls mayContinue() in foreign-changes.ts. */
   readonly mayContinue: (saved: Saved) => Promise<boolean>;
-  readonly verdict: Verdict;
+  readonly ledger: LossLedger;
   readonly audit: Audit;
   readonly onWarning: (message: string) => void;
 }
@@ -53,14 +53,14 @@ export class SourceImport {
   private position: Position | null = null;
 
   constructor(private readonly options: SourceImportOptions) {
-    const { audit, db, isOnlySource, match, reader, source, state, verdict } = options;
+    const { audit, db, isOnlySource, match, reader, source, state, ledger } = options;
     this.source = source;
     this.reader = reader;
     const name = source.name.replaceAll(/[^\w.-]/g, '-');
     const usual = `tgcache-import-${name}.json`;
     const file = state === undefined ? usual : isOnlySource ? state : `${state}-${name}`;
     const what = JSON.stringify([source.name, match, db]);
-    const findings = () => ({ ...audit.save(), losses: verdict.save() });
+    const findings = () => ({ ...audit.save(), losses: ledger.save() });
     this.progress = new SavedProgress(path.resolve(file), what, findings);
   }
 
@@ -81,10 +81,10 @@ export class SourceImport {
    * Restores an earlier import's losses and audit. Returns false if all keys must be copied again.
    */
   private restore({ findings }: Saved): boolean {
-    const { audit, replaces, verdict } = this.options;
+    const { audit, replaces, ledger } = this.options;
     if (findings === undefined || !audit.restore(findings)) return false;
     if (replaces && findings.losses.length > 0) return false;
-    verdict.restore(findings.losses);
+    ledger.restore(findings.losses);
     return true;
   }
 
@@ -94,9 +94,9 @@ export class SourceImport {
 
   begin(keys: CommandKeys, options: FollowingOptions): Follower {
     const { cluster, position, progress, reader, source } = this;
-    const { audit, isOnlySource, match, onWarning, scope, server, verdict, writer } = this.options;
+    const { audit, isOnlySource, match, onWarning, scope, server, ledger, writer } = this.options;
     const large = new LargeValues(reader, writer, server.isValkey, writer.destination.hashTagFor);
-    const common = { source, scope, onWarning, verdict, large };
+    const common = { source, scope, onWarning, ledger, large };
     const copyFunctions = () => audit.copyFunctions(source.name, reader);
     const { canScanTypes } = server;
     const history = new SourceHistory(reader, source.name, progress);

@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import type { Reply } from '../../resp/reply.js';
+import type { LossLedger } from '../losses/loss-ledger.js';
 import { isUnknown, type SourceReader, withRights } from '../source/source-reader.js';
-import type { Verdict } from '../verdict/verdict.js';
 
 /** Maps each user name to its rules, which are the words after the name in ACL LIST. */
 type Users = ReadonlyMap<string, readonly string[]>;
@@ -29,7 +29,7 @@ export class UserCopier {
 
   constructor(
     private readonly writer: Pick<OnceWriter, 'ask'>,
-    private readonly verdict: Verdict,
+    private readonly ledger: LossLedger,
     /** The user that this import logs in as at the sources. It isn't copied. */
     private readonly own: string | undefined,
   ) {}
@@ -39,10 +39,10 @@ export class UserCopier {
     const lost = new Map<string, Loss>();
     const names = await this.copyAll(sources, lost);
     for (const name of this.lost.keys()) {
-      if (!lost.has(name)) this.verdict.resolve({ kind: 'user', name });
+      if (!lost.has(name)) this.ledger.resolve({ kind: 'user', name });
     }
     for (const [name, { line, advice }] of lost) {
-      this.verdict.lose({ kind: 'user', name }, line, advice);
+      this.ledger.lose({ kind: 'user', name }, line, advice);
     }
     this.lost = lost;
     return names;

@@ -164,7 +164,7 @@ it.each(
   expect(await copy.command('XPENDING', 'stream', 'workers', id, id, '1')).toEqual([
     [id, owner, expect.any(Number), 0],
   ]);
-  expect(follower.commands.verdict.count('part')).toBe(target === 'redis8.8' ? 0 : 1);
+  expect(follower.commands.ledger.count('part')).toBe(target === 'redis8.8' ? 0 : 1);
 });
 
 it.each(
@@ -196,7 +196,7 @@ it.each(
     await follower.catchUp(node);
     follower.commands.checkLeftOut();
     await follower.catchUp(node);
-    reports.push(follower.commands.verdict.report());
+    reports.push(follower.commands.ledger.report());
   }
   const lacking = [expect.stringMatching(line), expect.stringContaining('--for redis8.8')];
   expect(reports).toEqual([lacking, lacking, []]);
@@ -256,7 +256,7 @@ it('names the database of a key that a server lacks', async () => {
     ['JSON.SET', 'k', '$', '1'],
   ]);
   await follower.catchUp(node);
-  expect(follower.commands.verdict.report()[0]).toMatch(/'k' needs the module .* \(database 2\)$/);
+  expect(follower.commands.ledger.report()[0]).toMatch(/'k' needs the module .* \(database 2\)$/);
 });
 
 it('knows which keys a server lacks, until it can read them again', {
@@ -269,7 +269,7 @@ it('knows which keys a server lacks, until it can read them again', {
   await follower.catchUp(node);
   await node.command('HEXPIRE', 'hash', 1000, 'FIELDS', 1, 'f1');
   await follower.catchUp(node);
-  expect(follower.commands.verdict.report()[0]).toMatch(/'hash' has expiring fields/);
+  expect(follower.commands.ledger.report()[0]).toMatch(/'hash' has expiring fields/);
   await node.command('HSET', 'hash', 'f2', 'changed');
   await follower.catchUp(node);
   expect(await copy.command('EXISTS', 'hash')).toBe(0);
@@ -277,14 +277,14 @@ it('knows which keys a server lacks, until it can read them again', {
   await follower.catchUp(node);
   follower.commands.checkLeftOut();
   await follower.catchUp(node);
-  expect(follower.commands.verdict.isEmpty).toBe(true);
+  expect(follower.commands.ledger.isEmpty).toBe(true);
   await expectSame(node, copy);
 });
 
 it("sends blessings and members' TTLs to Redis 8.12, and reports them for others", async () => {
   const [node, newer, older] = [await startNode(), await startNode(), await startNode()];
   const followers = [new Follower(newer, 'redis8.12'), new Follower(older, 'redis8.8')];
-  const { verdict } = followers[1]!.commands;
+  const { ledger } = followers[1]!.commands;
   const change = async (...commands: Command[]) => {
     await (await node.pipe()).ask(commands);
     for (const follower of followers) await follower.catchUp(node);
@@ -300,8 +300,8 @@ it("sends blessings and members' TTLs to Redis 8.12, and reports them for others
     ['SPEXPIREAT', 'set', String(4e12), 'MEMBERS', '1', 'a'],
   );
   expect(blessed).toEqual([['0', ['k']], [4e12]]);
-  expect(verdict.report().join()).toMatch(/'set' has expiring members/);
-  expect(verdict.report().join()).toMatch(/'k' is missing the protection that BLESS gave it/);
+  expect(ledger.report().join()).toMatch(/'set' has expiring members/);
+  expect(ledger.report().join()).toMatch(/'k' is missing the protection that BLESS gave it/);
   const cleared = await change(
     ['BLESS', 'CLEAR', 'k', 'NO-EVICT'],
     ['SREM', 'set', 'a'],
@@ -311,7 +311,7 @@ it("sends blessings and members' TTLs to Redis 8.12, and reports them for others
   expect(followers[0]!.whole.filter((key) => key === 'set')).toHaveLength(1);
   followers[1]!.commands.checkLeftOut();
   await change();
-  expect(verdict.isEmpty).toBe(true);
+  expect(ledger.isEmpty).toBe(true);
 });
 
 it('refuses positions that it cannot continue, and users that may not read all', async () => {

@@ -229,7 +229,7 @@ it('an export has each key of all shards once, also while keys are in two of the
   await until(() => a.leader.machine.keyspace.size + b.leader.machine.keyspace.size > names.length);
   const desk = new Desk();
   const order = { nodes: nodesOf(b), operator: desk, target: 'redis7.0' } as const;
-  const { keys, verdict } = await readShardsRdb(order, desk.output('all.rdb'));
+  const { keys, ledger } = await readShardsRdb(order, desk.output('all.rdb'));
   const reader = new RdbReader();
   const found: string[] = [];
   for (const part of [reader.read(desk.files.get('all.rdb')!), null]) {
@@ -239,7 +239,7 @@ it('an export has each key of all shards once, also while keys are in two of the
   expect(found.sort()).toEqual(
     [library('f', 1), library('g', 1), library('h', 1), ...names].sort(),
   );
-  expect([keys, verdict.count('functions')]).toEqual([names.length, 1]);
+  expect([keys, ledger.count('functions')]).toEqual([names.length, 1]);
   expect(desk.said).toEqual([
     "shard b's library 'g' was left out: the file contains the version from shard a",
   ]);

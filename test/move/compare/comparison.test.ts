@@ -1,7 +1,7 @@
 /** What a comparison says about values that no server of the tests has. */
 import { expect, it } from 'vitest';
 import { Comparison } from '../../../src/move/compare/comparison.js';
-import { Verdict } from '../../../src/move/verdict/verdict.js';
+import { LossLedger } from '../../../src/move/losses/loss-ledger.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import type { Word } from '../../../src/resp/words.js';
 import { bitmaps, dumpOfKey } from '../../statemachine/payloads/redis-8.12-values.js';
@@ -26,8 +26,8 @@ type Side = ReturnType<typeof side>;
 async function differences(source: Side, cluster: Side, hasBless = false): Promise<string[]> {
   const lines: string[] = [];
   const scope = { databases: [0], databaseOf: () => 0, isWanted: () => true };
-  const verdict = new Verdict((line) => lines.push(line));
-  const options = { source, cluster, scope, verdict, match: null, hasExpireTime: true };
+  const ledger = new LossLedger((line) => lines.push(line));
+  const options = { source, cluster, scope, ledger, match: null, hasExpireTime: true };
   await new Comparison({ ...options, hasBless, pauseMs: 0 }).run();
   return lines;
 }

@@ -3,9 +3,9 @@
 import { expect, it } from 'vitest';
 import { KeyCopier } from '../../../src/move/live-import/key-copier.js';
 import { LargeValues } from '../../../src/move/live-import/large-values.js';
+import { LossLedger } from '../../../src/move/losses/loss-ledger.js';
 import { Changes } from '../../../src/move/source/changes.js';
 import { CommandKeys } from '../../../src/move/source/command-keys.js';
-import { Verdict } from '../../../src/move/verdict/verdict.js';
 import { commandOf } from '../../../src/resp/words.js';
 
 const scope = {
@@ -57,7 +57,7 @@ function copierFor(source: Set<string>, cluster: Set<string>, onNames = () => {}
     match: null,
     isOnlySource: true,
     onWarning: () => {},
-    verdict: new Verdict(),
+    ledger: new LossLedger(),
     large: new LargeValues({ ask: async () => [] }, { write: async () => null }),
     copyFunctions: async () => {},
   });

@@ -1,7 +1,7 @@
 /** An import copies the definitions of search indexes. Another node stands in for the source. */
 import { expect, it } from 'vitest';
 import { IndexCopier } from '../../../src/move/live-import/search-indexes.js';
-import { Verdict } from '../../../src/move/verdict/verdict.js';
+import { LossLedger } from '../../../src/move/losses/loss-ledger.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import type { Word } from '../../../src/resp/words.js';
 import { type Client, startNode } from '../../harness/scenario/index.js';
@@ -20,15 +20,15 @@ it('follows the indexes of a source, and lists those that the cluster refuses', 
     JSON.parse(JSON.stringify(await send(old, words)).replace('NUMERIC', 'GEOSHAPE'));
   const ask = (_: number, all: readonly (readonly Word[])[]) =>
     Promise.all(all.map((words) => must(0, words)));
-  const verdict = new Verdict();
-  const copier = new IndexCopier(async () => ({ ask: (words) => send(cluster, words) }), verdict);
+  const ledger = new LossLedger();
+  const copier = new IndexCopier(async () => ({ ask: (words) => send(cluster, words) }), ledger);
   const copy = () => copier.copy([{ must, ask }]);
 
   await old.call('FT.CREATE', 'i', ...schema.split(' '));
   await old.call('FT.CREATE', 'places', 'SCHEMA', 'p', 'NUMERIC');
   expect([await copy(), await copy()]).toEqual([['i'], []]);
   expect(await cluster.call('FT.INFO', 'i')).toEqual(await old.call('FT.INFO', 'i'));
-  expect(verdict.report().join()).toMatch(/'places' was refused: .* GEOSHAPE/);
+  expect(ledger.report().join()).toMatch(/'places' was refused: .* GEOSHAPE/);
 
   await cluster.call('FLUSHALL');
   await cluster.call('FT.CREATE', 'own', 'SCHEMA', 't', 'TAG');
@@ -36,5 +36,5 @@ it('follows the indexes of a source, and lists those that the cluster refuses', 
   await old.call('FLUSHALL');
   await copy();
   expect(await cluster.call('FT._LIST')).toEqual(['own']);
-  expect(verdict.isEmpty).toBe(true);
+  expect(ledger.isEmpty).toBe(true);
 });

@@ -1,11 +1,11 @@
 /**
  * Counts the keys that the cluster evicts during an import, and records them as a loss in the
- * verdict. Only their number is known, not their names.
+ * ledger. Only their number is known, not their names.
  */
 
 import { parseInfo } from '../../admin/client/info.js';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
-import type { Verdict } from './verdict.js';
+import type { LossLedger } from './loss-ledger.js';
 
 export class Evictions {
   /** Each shard's eviction count when it was last read. */
@@ -14,7 +14,7 @@ export class Evictions {
 
   constructor(
     private readonly shards: readonly Pick<OnceWriter, 'ask'>[],
-    private readonly verdict: Verdict,
+    private readonly ledger: LossLedger,
     private readonly advice: string,
   ) {}
 
@@ -33,7 +33,7 @@ export class Evictions {
     this.last = counts;
     if (this.evicted === 0) return;
     const line = `the cluster has evicted ${this.evicted} keys`;
-    this.verdict.lose({ kind: 'other', name: 'evictions' }, line, this.advice);
+    this.ledger.lose({ kind: 'other', name: 'evictions' }, line, this.advice);
   }
 
   private async read(): Promise<number[]> {

@@ -1,6 +1,6 @@
 /**
  * Keeps track of everything that an import, export or comparison left out or couldn't verify. A
- * command may only claim success, and exit with code 0, if its verdict is empty.
+ * command may only claim success, and exit with code 0, if its ledger is empty.
  */
 
 import { createHash } from 'node:crypto';
@@ -41,7 +41,7 @@ interface Group {
   unnamed: number;
 }
 
-export const savedVerdictSchema = z.array(
+export const savedLossesSchema = z.array(
   z.object({
     kind: z.enum(kinds),
     database: z.number(),
@@ -49,11 +49,11 @@ export const savedVerdictSchema = z.array(
     unnamed: z.number(),
   }),
 );
-export type SavedVerdict = z.infer<typeof savedVerdictSchema>;
+export type SavedLosses = z.infer<typeof savedLossesSchema>;
 
-export class Verdict {
+export class LossLedger {
   private readonly groups = new Map<string, Group>();
-  private readonly parts: Verdict[] = [];
+  private readonly parts: LossLedger[] = [];
   /** The total number of entries in the groups' `named` maps. */
   private names = 0;
 
@@ -61,11 +61,11 @@ export class Verdict {
   constructor(private readonly onLoss: (line: string) => void = () => {}) {}
 
   /**
-   * Returns a child verdict. Its losses count toward this one, but are cleared and saved
+   * Returns a child ledger. Its losses count toward this one, but are cleared and saved
    * separately.
    */
-  part(onLoss = this.onLoss): Verdict {
-    const part = new Verdict(onLoss);
+  part(onLoss = this.onLoss): LossLedger {
+    const part = new LossLedger(onLoss);
     this.parts.push(part);
     return part;
   }
@@ -76,11 +76,11 @@ export class Verdict {
     const id = idOf(name);
     const earlierLoss = group.named.get(id);
     const isOfKey = kind === 'key' || kind === 'part';
-    if (earlierLoss === undefined && this.names >= moveLimits.verdictNamesMax && isOfKey) {
+    if (earlierLoss === undefined && this.names >= moveLimits.ledgerNamesMax && isOfKey) {
       group.unnamed++;
     } else {
       if (earlierLoss === undefined) this.names++;
-      group.named.set(id, { line: line.slice(0, moveLimits.verdictLineLengthMax), advice });
+      group.named.set(id, { line: line.slice(0, moveLimits.ledgerLineLengthMax), advice });
     }
     if (earlierLoss === undefined) this.onLoss(line);
   }
@@ -109,7 +109,7 @@ export class Verdict {
     return this.count() === 0;
   }
 
-  /** Returns the lost keys whose names were kept, excluding those in child verdicts. */
+  /** Returns the lost keys whose names were kept, excluding those in child ledgers. */
   keys(wanted: Kind = 'key'): [database: number, name: string][] {
     return [...this.groups.values()]
       .filter(({ kind }) => kind === wanted)
@@ -137,7 +137,7 @@ export class Verdict {
       const shown = this.allGroups()
         .filter((group) => group.kind === kind)
         .flatMap(({ named }) => [...named.values()])
-        .slice(0, moveLimits.verdictShownMax)
+        .slice(0, moveLimits.ledgerShownMax)
         .map(({ line }) => line);
       const more = this.count(kind) - shown.length;
       return more === 0 ? shown : [...shown, `and ${more} more`];
@@ -150,7 +150,7 @@ export class Verdict {
   }
 
   /**
-   * Call it before a command claims success. Unless the verdict is empty, it throws CommandError
+   * Call it before a command claims success. Unless the ledger is empty, it throws CommandError
    * with this headline and the report. With `isListed`, only the advice follows the headline.
    */
   check(headline: string, { isListed = false } = {}): void {
@@ -159,15 +159,15 @@ export class Verdict {
     throw new CommandError([headline, ...lines].join('\n'));
   }
 
-  /** Returns the losses in a form that can be saved as JSON, excluding those in child verdicts. */
-  save(): SavedVerdict {
+  /** Returns the losses in a form that can be saved as JSON, excluding those in child ledgers. */
+  save(): SavedLosses {
     return [...this.groups.values()]
       .filter(({ named, unnamed }) => named.size + unnamed > 0)
       .map((group) => ({ ...group, named: [...group.named] }));
   }
 
   /** Restores an earlier run's losses. Call it before recording any new ones. */
-  restore(saved: SavedVerdict): void {
+  restore(saved: SavedLosses): void {
     for (const { kind, database, named, unnamed } of saved) {
       this.groups.set(`${kind} ${database}`, { kind, database, named: new Map(named), unnamed });
       this.names += named.length;
@@ -190,6 +190,6 @@ export class Verdict {
  * Returns the ID under which a name is stored. Long names are hashed, as a key can be megabytes.
  */
 function idOf(name: string): string {
-  if (name.length <= moveLimits.verdictLineLengthMax) return `=${name}`;
+  if (name.length <= moveLimits.ledgerLineLengthMax) return `=${name}`;
   return `#${createHash('sha256').update(name).digest('base64url')}`;
 }
