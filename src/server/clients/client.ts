@@ -245,6 +245,7 @@ export class Client implements Origin, Subscriber, Recipient {
 
   // What the group asks about its operations' sender. Origin documents these members.
 
+  /** True after READONLY, with which the client accepts stale reads. */
   get stale(): boolean {
     return this.session.readOnly;
   }
