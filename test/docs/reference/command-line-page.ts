@@ -15,7 +15,9 @@ All commands use the same exit codes:
 | 0 | The command succeeded, or the node stopped on request. |
 | 1 | The command failed and printed the reason, such as a port in use or a removed node. |
 | 2 | An argument, option or setting is invalid. |
-| 3 | A node stopped because of damaged data, a disk failure or a bug. Also, \`restart\` and \`relay run\` use this code when they refuse to do something unsafe. |
+| 3 | A node stopped because of damaged data, a disk failure or a bug. |
+
+\`restart\` and \`relay run\` also exit with 3 when they refuse to do something unsafe.
 
 Select a command to see its arguments and options:`;
 

@@ -12,7 +12,7 @@ function world(dueMs: number) {
     nowMs: 1000,
     keyspace: {
       nowMs: 1000,
-      nextDeadlineMs: () => (clock.now > dueMs ? 0 : dueMs),
+      expiry: { nextDeadlineMs: () => (clock.now > dueMs ? 0 : dueMs) },
       workOwed: false,
     },
   };

@@ -9,6 +9,7 @@ import {
   encodeLevel,
   encodeSettings,
 } from '../../../../src/statemachine/entries/batch-format.js';
+import { neededLevel } from '../../../../src/statemachine/specs/command-spec.js';
 import { BitCommandGenerator } from '../../../harness/conformance/bit-command-generator.js';
 import { bodiesIn } from '../../../harness/conformance/script-bodies.js';
 import { ScriptGenerator } from '../../../harness/conformance/script-generator.js';
@@ -143,7 +144,9 @@ it.for(seeds)('commands do the same in scripts and transactions (seed %i)', asyn
   for (let round = 0; round < 200; round++) {
     configure(round % 3 === 0 ? drawLimits(draw) : highLimits);
     const commands = drawCommands(draw, nowMs());
-    if (draw.below(2) === 0) exec(commands);
+    // A leader doesn't log a transaction with newer commands, but it does log any script.
+    const isKnown = neededLevel(execSpec, transactionOf(commands)) <= lastRelease.level;
+    if (draw.below(2) === 0 && isKnown) exec(commands);
     else for (const words of commands) call(words);
     if (round % 40 === 39) compareStates(`round ${round}`);
   }

@@ -1,33 +1,38 @@
 /** A TLS connection takes far more memory than a plain one, and a node allows for that. */
 import { once } from 'node:events';
 import { Agent, get } from 'node:https';
-import { connect, type TLSSocket } from 'node:tls';
+import { connect, createSecureContext, type TLSSocket } from 'node:tls';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryCertificates } from '../../../../bench/lib/peers/certificates.js';
-import { infoField, startCluster } from '../../../../bench/lib/peers/cluster.js';
 import { peakOf } from '../../../../bench/memory/clients/servers.js';
-import { contextOf } from '../../../../bench/published/tls/systems.js';
-import { waitFor } from '../../../harness/processes/shared/wait-for.js';
+import { freePorts, TestCluster, waitFor } from '../../../harness/processes/clusters.js';
+import { makeTemporaryDir, removeDir } from '../../../harness/processes/shared/runner.js';
+import { makeAuthority, writePem } from '../../../net/certificates.js';
 
 const limit = 512;
 
 async function startNode(reserve: string) {
-  const { ca, cert, key } = await temporaryCertificates();
+  const [dir, authority] = [makeTemporaryDir(), await makeAuthority()];
+  onTestFinished(() => removeDir(dir));
+  const { ca, cert, key } = writePem(dir, { ca: authority.cert, ...(await authority.issue()) });
+  const [tlsPort, httpPort] = (await freePorts(2)) as [number, number];
   const set = [
     ...[`memory-limit=${limit}mb`, `memory-reserve=${reserve}`, 'maxmemory=auto'],
     ...[`tls-cert-file=${cert}`, `tls-key-file=${key}`, `tls-ca-cert-file=${ca}`],
-    ...['tls-auth-clients=no', 'http-tls=yes', 'maxmemory-policy=allkeys-tlru'],
+    ...[`tls-port=${tlsPort}`, 'tls-auth-clients=no', 'http-tls=yes'],
+    'maxmemory-policy=allkeys-tlru',
   ];
-  const cluster = await startCluster({ name: 'small', size: 1, set, withTls: true, http: true });
-  onTestFinished(cluster.stop);
-  return { ...cluster.nodes[0]!, secureContext: contextOf(ca) };
+  const cluster = await TestCluster.start({ nodes: 1, set, httpPort: () => httpPort });
+  onTestFinished(() => cluster.destroy());
+  const secureContext = createSecureContext({ ca: authority.cert });
+  const [port, { pid }] = [cluster.port('n1'), cluster.runner('n1')];
+  return { port, tlsPort, httpPort, pid, secureContext };
 }
 
 async function fill(port: number): Promise<void> {
   const redis = new Redis(port, '127.0.0.1');
   const value = Buffer.alloc(500_000, 'v');
-  for (let at = 0; (await infoField(port, 'stats', 'evicted_keys')) === 0; at++)
+  for (let at = 0; /^evicted_keys:0\b/m.test(await redis.info('stats')); at++)
     await redis.set(`k${at}`, value);
   redis.disconnect();
 }
@@ -44,7 +49,7 @@ it.each([
   ['normal', 2100],
   ['small', 650],
 ])('a full node with a %s reserve serves %i, within its limit', async (reserve, promised) => {
-  const { id, port, tlsPort, runner, secureContext } = await startNode(reserve);
+  const { port, tlsPort, pid, secureContext } = await startNode(reserve);
   const sockets: TLSSocket[] = [];
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
@@ -52,13 +57,13 @@ it.each([
   const open = () => connect({ host: '127.0.0.1', port: tlsPort, secureContext });
   await fill(port);
   let served = 0;
-  while (sockets.length < 5000) {
+  while (sockets.length < 2 * promised) {
     const more = Array.from({ length: 10 }, open);
     sockets.push(...more);
     served += (await Promise.all(more.map(isServed))).filter(Boolean).length;
   }
   expect(served).toBeGreaterThanOrEqual(promised);
-  expect(peakOf({ role: id, port, pid: runner.pid }).sum).toBeLessThan(limit);
+  expect(peakOf({ role: 'node', port, pid }).sum).toBeLessThan(limit);
 });
 
 it('closes idle HTTPS connections as the cache fills, and still answers probes', async () => {
