@@ -46,7 +46,8 @@ async function startLoad({ addresses }: TestCluster) {
 }
 
 it('no write fails or is lost, and slots move between both releases', async () => {
-  const [a, b] = [await VersionedCluster.start('last'), await VersionedCluster.start('last')];
+  const start = (name: string) => VersionedCluster.start('last', { set: [`shard-name=${name}`] });
+  const [a, b] = [await start('a'), await start('b')];
   const cwd = mkdtempSync(path.join(tmpdir(), 'tgcache-upgrade-shards-'));
   onTestFinished(async () => {
     await Promise.all([a, b].map(({ nodes }) => nodes.destroy()));

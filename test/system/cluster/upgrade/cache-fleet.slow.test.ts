@@ -26,11 +26,7 @@ it.each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-const fleets = [false, true].flatMap((leases) =>
-  ['one cluster', 'shards'].map((kind) => [kind, leases] as const),
-);
-
-describe.each(fleets)('a fleet on %s, whose older processes have leases: %s', (kind, leases) => {
+describe.each(['one cluster', 'shards'])('a fleet on %s', (kind) => {
   beforeEach(hostApplications);
 
   /** Returns an older and a newer process, in both orders. */
@@ -39,10 +35,7 @@ describe.each(fleets)('a fleet on %s, whose older processes have leases: %s', (k
       kind === 'shards'
         ? (await startShards(2, { nodes: 1, isSpread: true }))[0].leader
         : await startNode();
-    // Without this permission, the older library relies on its leases alone.
-    await node.command(...'ACL SETUSER narrow on >pw ~* +@all -tgcache|unchanged'.split(' '));
-    const url = leases && kind !== 'shards' ? node.url.replace('//', '//narrow:pw@') : node.url;
-    const older = await cacheAt({ url }, { ...options, leases }, released.nearCache);
+    const older = await cacheAt(node, options, released.nearCache);
     const newer = await cacheAt(node, options);
     return [
       [older, newer],

@@ -1,4 +1,4 @@
-/** Follows the changelog's steps for a cluster with open peer ports and no secret. */
+/** Follows the manual's steps for a cluster without a secret. */
 import { Cluster } from 'ioredis';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { type TestCluster, waitFor } from '../../../harness/processes/clusters.js';
@@ -40,9 +40,13 @@ function startWriter({ addresses }: TestCluster) {
   return { acknowledged, errors, stop };
 }
 
-it('upgrades a cluster and adds its first secret in three rounds, without an error', async () => {
-  let variables = {};
-  cluster = await VersionedCluster.start('last', { host, env: () => variables });
+// The last release doesn't start with open peer ports before the first round.
+it.each([
+  ['loopback', {}, {}],
+  ['open', { host }, rounds[0]!],
+])('upgrades a cluster with %s ports, and adds its first secret', async (_, ports, first) => {
+  let variables = first;
+  cluster = await VersionedCluster.start('last', { ...ports, env: () => variables });
   const { nodes } = cluster;
   const writer = startWriter(nodes);
   const load = () => {
