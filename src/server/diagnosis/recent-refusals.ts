@@ -43,8 +43,8 @@ export class RecentRefusals {
       yield finding(
         'rejected-clients',
         nodeId,
-        `${nodeId} rejected or closed TLS connections in the last minute, because its memory-limit ` +
-          'has no space for more.',
+        `${nodeId} rejected or closed TLS connections in the last minute, because its ` +
+          'memory-limit has no space for more.',
         'Give the node more memory, lower maxmemory, or use fewer connections.',
       );
     } else if (hasRejected) {
