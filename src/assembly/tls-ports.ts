@@ -1,6 +1,5 @@
 /** Sets up TLS for this node's ports from its settings. Only nodes that use TLS load this file. */
 
-import { limits } from '../limits.js';
 import type { Logger } from '../log.js';
 import { credentialSettings } from '../net/tls/credential-files.js';
 import { Credentials } from '../net/tls/credentials.js';
@@ -98,7 +97,7 @@ export class TlsPorts {
 
   /** Sets up TLS for a client port. */
   forPort(
-    connections: Pick<Connections, 'surplus'>,
+    connections: Pick<Connections, 'handshakesMax'>,
     { name, clientCertificates, refusalText }: TlsPort,
   ): ServerTls {
     const { logger } = this.options;
@@ -107,9 +106,7 @@ export class TlsPorts {
       clientCertificates,
       refusalText,
       refusals: new RefusalLog(logger, name),
-      // A client above `maxclients` must complete the handshake to receive the error that says so,
-      // so we let as many through as the HTTP port does.
-      handshakesMax: () => limits.httpSpareConnections - connections.surplus,
+      handshakesMax: () => connections.handshakesMax,
     });
   }
 }

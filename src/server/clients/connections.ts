@@ -60,6 +60,14 @@ const idBaseEnd = 2 ** 30;
 const encryptedBytes = 64 * KiB;
 /** Closing a connection takes time, so one periodic check closes at most this many. */
 const closedPerCheckMax = 100;
+/** However short memory is, this many handshakes may run, so that health checks get through. */
+const handshakesMin = 32;
+
+/** True if the client isn't sending because it expects a reply or a message. */
+function isWaiting({ pending, stall, listens, buffers }: Client): boolean {
+  const isStalled = stall !== null && stall !== 'unread';
+  return pending > 0 || isStalled || listens || buffers.isWaitingForMemory;
+}
 
 export const fullText = 'ERR max number of clients reached';
 
@@ -98,12 +106,21 @@ export class Connections {
   }
 
   /**
-   * Number of connections of all listeners above the limits. They share the file descriptors of
+   * Number of connections of all listeners above `maxclients`. They share the file descriptors of
    * the process, and an HTTP connection becomes a client only with a request that needs one.
    */
   get surplus(): number {
     const open = this.listeners.reduce((sum, { size }) => sum + size, 0);
-    return Math.max(open - this.parts.live.maxclients, this.encryptedSurplus);
+    return open - this.parts.live.maxclients;
+  }
+
+  /**
+   * The number of TLS handshakes that each port may have in progress. A client above `maxclients`
+   * must complete its handshake to receive the error that says so.
+   */
+  get handshakesMax(): number {
+    const inMemory = Math.max(handshakesMin, -this.encryptedSurplus);
+    return Math.min(limits.httpSpareConnections - this.surplus, inMemory);
   }
 
   /** Called by a listener when it has accepted a connection. */
@@ -172,13 +189,12 @@ export class Connections {
       for (const listener of encrypted) listener.makeRoom();
     const count = Math.min(this.encryptedClients.size - this.encryptedMax, closedPerCheckMax);
     if (count <= 0) return;
-    const isExempt = ({ session }: Client) => Number(session.noEvict);
+    const rank = (client: Client) => (client.session.noEvict ? 2 : Number(isWaiting(client)));
     const idlestFirst = [...this.encryptedClients].sort(
-      (a, b) => isExempt(a) - isExempt(b) || a.lastActiveMs - b.lastActiveMs,
+      (a, b) => rank(a) - rank(b) || a.lastActiveMs - b.lastActiveMs,
     );
     this.parts.stats.clientsOverMemory += count;
-    for (const client of idlestFirst.slice(0, count))
-      client.closeAtLimit('memory-limit has no space for so many TLS connections');
+    for (const client of idlestFirst.slice(0, count)) client.close();
   }
 
   /**
@@ -222,10 +238,7 @@ export class Connections {
   private closeIdle(): void {
     const before = this.parts.clock.wallMs() - this.parts.live.idleMsMax;
     for (const client of [...this.parts.clients.values()]) {
-      const { pending, stall, listens } = client;
-      const waits = pending > 0 || (stall !== null && stall !== 'unread') || listens;
-      if (!waits && !client.buffers.isWaitingForMemory && client.lastActiveMs < before)
-        client.close();
+      if (!isWaiting(client) && client.lastActiveMs < before) client.close();
     }
   }
 }

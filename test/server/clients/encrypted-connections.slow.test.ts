@@ -49,6 +49,7 @@ it("refuses connections that don't fit, says why, and accepts them again later",
   expect(problemsOf(node)).toMatchObject([
     { check: 'rejected-clients', cause: expect.stringContaining('memory-limit') },
   ]);
+  expect(node.server.connections.handshakesMax, 'for health checks').toBeGreaterThan(16);
   for (const client of clients.slice(0, 2)) client.close();
   expect(connectAll(node, true)).toHaveLength(2);
 });
@@ -57,7 +58,8 @@ it('closes the idlest encrypted connections as the data grows, and exempt ones l
   const node = await startNode({ 'memory-limit': '256mb', maxmemory: 'auto' });
   const writer = await node.connect();
   const clients = connectAll(node, true);
-  const [exempt, active, ...idle] = clients;
+  const [exempt, waiting, active, ...idle] = clients;
+  waiting!.stall = 'busy';
   exempt!.session.noEvict = true;
   active!.lastActiveMs++;
   for (let at = 0; at < 20; at++) await writer.call('SETRANGE', `k${at}`, 1e6, 'v');
@@ -65,6 +67,6 @@ it('closes the idlest encrypted connections as the data grows, and exempt ones l
   const openCount = idle.filter(({ closed }) => !closed).length;
   expect(openCount).toBeGreaterThan(750);
   expect(openCount).toBeLessThan(idle.length - 250);
-  expect([exempt!.closed, active!.closed]).toEqual([false, false]);
+  expect([exempt, waiting, active].filter((each) => each!.closed)).toEqual([]);
   expect(await writer.call('PING')).toBe('PONG');
 });
