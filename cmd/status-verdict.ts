@@ -4,7 +4,7 @@ import { type Leadership, leadershipIn, stateUnknown } from '../src/admin/client
 import { leaderOf, type NodeStatus } from '../src/admin/client/status.js';
 import { findingsIn, noticesIn } from '../src/admin/client/status-findings.js';
 import { CommandError } from '../src/admin/command-error.js';
-import { duration } from '../src/group/findings.js';
+import { duration } from '../src/group/duration.js';
 import type { Finding, NoticeReport } from '../src/group/node-reports.js';
 
 interface Summary {

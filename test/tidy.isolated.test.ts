@@ -138,6 +138,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/net/',
     'src/resp/',
     'src/settings/',
+    'src/group/duration',
     'src/group/findings',
     'src/group/node-reports',
     'src/group/starting-node',
@@ -320,6 +321,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/runtime/',
     ...shared,
     // What it prints about findings, certificates and backups, and the files of backups.
+    'src/group/duration',
     'src/group/findings',
     'src/group/node-reports',
     'src/certificates/',

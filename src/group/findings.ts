@@ -1,4 +1,5 @@
 /** Creates findings, and merges those of several nodes. health-checks.ts lists the checks. */
+import { duration } from './duration.js';
 import {
   healthChecks,
   type NoticeName,
@@ -37,15 +38,6 @@ export function reportOf({ check, node, cause, remedy }: Finding): NoticeReport 
 export function unreachable(node: string, forMs: number | null): Finding {
   const state = forMs === null ? 'is unreachable' : `has been unreachable for ${duration(forMs)}`;
   return finding('unreachable', node, `${node} ${state}.`);
-}
-
-/** Returns a rounded time in one unit. */
-export function duration(ms: number): string {
-  const seconds = ms / 1000;
-  if (seconds < 90) return `${Math.round(seconds)} s`;
-  if (seconds < 5400) return `${Math.round(seconds / 60)} minutes`;
-  if (seconds < 129_600) return `${Math.round(seconds / 3600)} hours`;
-  return `${Math.round(seconds / 86_400)} days`;
 }
 
 /**

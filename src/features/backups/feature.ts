@@ -1,5 +1,6 @@
 /** Backups: those that clients read from a node, and those that it writes on a schedule. */
-import { duration, finding } from '../../group/findings.js';
+import { duration } from '../../group/duration.js';
+import { finding } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import type { Extension, InfoFields } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';

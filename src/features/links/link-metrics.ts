@@ -1,5 +1,6 @@
 /** Shows the incoming links in INFO, metrics and findings. Only the leader knows their state. */
-import { duration, finding, notice } from '../../group/findings.js';
+import { duration } from '../../group/duration.js';
+import { finding, notice } from '../../group/findings.js';
 import type { Finding, LinkStatus } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
 import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';

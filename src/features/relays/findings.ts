@@ -1,5 +1,6 @@
 /** Explains why a relayed prefix's reads miss, and which mistakes are costing it hits. */
-import { duration, finding, notice } from '../../group/findings.js';
+import { duration } from '../../group/duration.js';
+import { finding, notice } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import type { Server } from '../../server/server.js';
 import {

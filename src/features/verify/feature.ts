@@ -2,7 +2,8 @@
  * Implements TGCACHE VERIFY, which asks the leader to check that all nodes hold the same data. The
  * check itself is in node/verify. This file also reports its results in INFO, metrics and findings.
  */
-import { duration, finding } from '../../group/findings.js';
+import { duration } from '../../group/duration.js';
+import { finding } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import {
   type CheckRequest,

@@ -39,7 +39,7 @@ export class Snapshotter {
   private readonly scheduler: SnapshotScheduler;
   private readonly space: SnapshotSpace;
   private current: SnapshotInProgress | null = null;
-  /** Resolves when `current` has ended. */
+  /** See untilSaved(). */
   private saved: Promise<void> = Promise.resolve();
   /** True if `current` will compact all the log that it covers. */
   private replacesLog = false;

@@ -3,7 +3,8 @@
  * a finding for every problem that it detects. Features add their own checks.
  */
 
-import { duration, finding, unreachable } from '../../group/findings.js';
+import { duration } from '../../group/duration.js';
+import { finding, unreachable } from '../../group/findings.js';
 import type { Group } from '../../group/group.js';
 import type { GroupReport } from '../../group/group-report.js';
 import type { CertificateFacts, Finding } from '../../group/node-reports.js';

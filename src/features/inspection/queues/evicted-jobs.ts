@@ -3,7 +3,8 @@
  * an error when a job's data is evicted.
  */
 
-import { duration, finding } from '../../../group/findings.js';
+import { duration } from '../../../group/duration.js';
+import { finding } from '../../../group/findings.js';
 import type { Group } from '../../../group/group.js';
 import type { GroupReport } from '../../../group/group-report.js';
 import type { Finding } from '../../../group/node-reports.js';
