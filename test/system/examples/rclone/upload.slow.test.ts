@@ -40,7 +40,8 @@ beforeAll(async () => {
     redis-cli -p 7001 acl setuser backup on ">$REDISCLI_AUTH" '~*' +info '+cluster|nodes' \
       '+tgcache|backup' '+tgcache|shard-backup'
     mkdir scratch`);
-  box.env.CONNECT += ' --user backup';
+  // The file says to remove this option for nodes without TLS.
+  box.env.CONNECT = `${box.env.CONNECT!.replace(/ --cacert \S+/, '')} --user backup`;
   box.env.TMPDIR = `${box.dir}/scratch`;
   const first = await backUp();
   expect(first.code, first.stderr).toBe(0);
