@@ -62,12 +62,14 @@ const inTurns = [1, 2, 3].flatMap(() => ['SIGTERM', 'started']);
 it("upgrades the last release's cluster from all machines at once, under load", async () => {
   needs('redis-cli');
   const current = box.read('bin/tgcache-node');
-  extractReleased('examples/systemd', `${box.dir}/old`);
-  await box.run(`cp -r '${releaseFolder()}'/{dist,package.json} old
+  extractReleased('examples/systemd', `${box.dir}/old/release`);
+  // The release has some packages of its own, and finds the rest in this checkout.
+  await box.run(`cp -r '${releaseFolder()}'/{dist,package.json} old/release
+    ln -s '${releaseFolder()}/node_modules' old/release/node_modules
     ln -s '${root}/node_modules' old/node_modules`);
   box.write(
     'bin/tgcache-node',
-    `#!/bin/sh\nexec node ${box.dir}/old/dist/cmd/tgcache-node.js "$@"`,
+    `#!/bin/sh\nexec node ${box.dir}/old/release/dist/cmd/tgcache-node.js "$@"`,
   );
   await setUp();
   box.write('load.mjs', resolveClientImports(load));
