@@ -108,10 +108,14 @@ describe('a command that takes longer than an election timeout', () => {
     '$name: the leader stays',
     { timeout: 300_000 },
     async ({ before = [], commands, areIndependent, answer }) => {
-      const leader = await cluster.leader();
-      const pipe = await RespPipe.open(cluster.port(leader), 2);
-      onTestFinished(() => pipe.close());
-      if (before.length > 0) await askUntilAccepted(pipe, before);
+      async function connectToLeader() {
+        const leader = await cluster.leader();
+        const pipe = await RespPipe.open(cluster.port(leader), 2);
+        onTestFinished(() => pipe.close());
+        return { leader, pipe };
+      }
+      if (before.length > 0) await askUntilAccepted((await connectToLeader()).pipe, before);
+      const { leader, pipe } = await connectToLeader();
       const term = (await cluster.raft(leader)).get('term');
       const replies = await askUntilAccepted(pipe, commands, areIndependent);
       expect(replies.at(-1)!.raw.slice(0, answer.length)).toBe(answer);
