@@ -80,6 +80,7 @@ export class Caller implements ClientLink {
   constructor(
     private readonly server: CallerParts,
     private readonly ends: CallerEnds,
+    readonly isForOneScrape = false,
   ) {
     this.certificateUsers = certificateUsers(ends);
     this.forwarded = ends instanceof ForwardedSocket ? ends : null;

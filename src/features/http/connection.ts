@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import { isEncrypted } from '../../net/tls/is-encrypted.js';
 import { Caller, type CallerParts } from './caller.js';
 import { busy } from './http-error.js';
+import type { Route } from './route.js';
 
 interface Request {
   readonly request: IncomingMessage;
@@ -34,17 +35,29 @@ export class Connection {
    * The client that runs the requests. Throws HttpError 503 if the server accepts no more clients.
    */
   get caller(): Caller {
-    if (this.known === null || this.known.client.isClosingOrClosed) this.known = this.newCaller();
+    this.known = this.openCaller ?? this.newCaller();
     return this.known;
   }
 
-  /** Creates another client for one request. The caller of this method closes it. */
-  newCaller(): Caller {
+  private get openCaller(): Caller | null {
+    return this.known?.client.isClosingOrClosed === false ? this.known : null;
+  }
+
+  /** Creates a client for one request, if it needs its own. The caller of this method closes it. */
+  dedicatedCallerFor({ hasOwnClient, isForMonitoring, access }: Route): Caller | null {
+    if (hasOwnClient === true) return this.newCaller();
+    if (isForMonitoring !== true || access !== 'user' || this.openCaller !== null) return null;
+    // Without its metrics, a node that refuses clients for lack of memory would seem to be down.
+    const isShort = isEncrypted(this.socket) && !this.server.connections.hasMemoryForEncrypted;
+    return isShort ? this.newCaller({ isForOneScrape: true }) : null;
+  }
+
+  private newCaller({ isForOneScrape = false } = {}): Caller {
     const refusal = this.server.connections.refusal(undefined, {
-      isEncrypted: isEncrypted(this.socket),
+      isEncrypted: isEncrypted(this.socket) && !isForOneScrape,
     });
     if (refusal !== null) throw busy(refusal);
-    return new Caller(this.server, this.socket);
+    return new Caller(this.server, this.socket, isForOneScrape);
   }
 
   /** The number of requests that are not answered yet. */

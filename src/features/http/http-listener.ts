@@ -202,7 +202,7 @@ export class HttpListener implements ClientListener {
       if (this.connections.size === 0) this.onAllClosed();
     });
     this.http.emit('connection', socket);
-    if (this.server.connections.surplus > 0) this.makeRoom();
+    if (this.server.connections.isCrowded(this)) this.makeRoom();
     return null;
   }
 
@@ -272,7 +272,7 @@ export class HttpListener implements ClientListener {
     const given = Query.of(query);
     const shard = takesShard(route) ? given.text('shard') : null;
     const { server, bodies, access } = this;
-    const dedicatedCaller = route.hasOwnClient === true ? connection.newCaller() : null;
+    const dedicatedCaller = connection.dedicatedCallerFor(route);
     let requestCaller = dedicatedCaller;
     const exchange: Exchange = {
       parts: null,

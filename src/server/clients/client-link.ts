@@ -14,6 +14,8 @@ export interface ClientLink extends ReplyTaker {
    */
   readonly endsWithLogin?: boolean;
   readonly isOfConsole?: boolean;
+  /** True if the client only serves one request for metrics, so it needn't fit in memory. */
+  readonly isForOneScrape?: boolean;
   /** The user that the certificate of the client names, or null. */
   readonly certificateUser?: string | null;
   /**

@@ -69,6 +69,17 @@ function isWaiting({ pending, stall, listens, buffers }: Client): boolean {
   return pending > 0 || isStalled || listens || buffers.isWaitingForMemory;
 }
 
+/**
+ * Sorts clients for closing. An application needs both clients that wait and clients that send
+ * commands, so the more numerous kind goes first, starting with the idlest.
+ */
+function mostExpendableFirst(clients: Client[]): Client[] {
+  const areMostWaiting = 2 * clients.filter(isWaiting).length > clients.length;
+  const rank = (client: Client) =>
+    client.session.noEvict ? 2 : Number(isWaiting(client) !== areMostWaiting);
+  return clients.sort((a, b) => rank(a) - rank(b) || a.lastActiveMs - b.lastActiveMs);
+}
+
 export const fullText = 'ERR max number of clients reached';
 
 export class Connections {
@@ -100,6 +111,10 @@ export class Connections {
     return Math.floor(this.parts.live.connectionsBytesMax / encryptedBytes);
   }
 
+  get hasMemoryForEncrypted(): boolean {
+    return this.encryptedClients.size < this.encryptedMax;
+  }
+
   private get encryptedSurplus(): number {
     const open = this.listeners.reduce((sum, each) => sum + (each.isEncrypted ? each.size : 0), 0);
     return open - this.encryptedMax;
@@ -123,6 +138,11 @@ export class Connections {
     return Math.min(limits.httpSpareConnections - this.surplus, inMemory);
   }
 
+  /** True if the listener should close an idle connection for each new one. */
+  isCrowded({ isEncrypted }: ClientListener): boolean {
+    return this.surplus > 0 || (isEncrypted && this.encryptedSurplus > 0);
+  }
+
   /** Called by a listener when it has accepted a connection. */
   accepted(): void {
     if (this.surplus <= limits.httpSpareConnections) return;
@@ -140,7 +160,7 @@ export class Connections {
   ): string | null {
     const { clients, live, stats } = this.parts;
     if (this.isStopping || clients.size >= live.maxclients) return fullText;
-    if (isEncrypted && this.encryptedClients.size >= this.encryptedMax) {
+    if (isEncrypted && !this.hasMemoryForEncrypted) {
       stats.clientsOverMemory++;
       return fullText;
     }
@@ -160,7 +180,7 @@ export class Connections {
     stats.connections++;
     const client = new Client(this.nextId++, ends, link, this.clientParts);
     clients.set(client.id, client);
-    if (client.isEncrypted) this.encryptedClients.add(client);
+    if (client.isEncrypted && link.isForOneScrape !== true) this.encryptedClients.add(client);
     this.parts.activeClients.add(client);
     acl.assignInitialUser(client);
     if (clients.size === 1) checks.speedUp();
@@ -189,12 +209,9 @@ export class Connections {
       for (const listener of encrypted) listener.makeRoom();
     const count = Math.min(this.encryptedClients.size - this.encryptedMax, closedPerCheckMax);
     if (count <= 0) return;
-    const rank = (client: Client) => (client.session.noEvict ? 2 : Number(isWaiting(client)));
-    const idlestFirst = [...this.encryptedClients].sort(
-      (a, b) => rank(a) - rank(b) || a.lastActiveMs - b.lastActiveMs,
-    );
     this.parts.stats.clientsOverMemory += count;
-    for (const client of idlestFirst.slice(0, count)) client.close();
+    const closing = mostExpendableFirst([...this.encryptedClients]).slice(0, count);
+    for (const client of closing) client.close();
   }
 
   /**
