@@ -16,6 +16,8 @@ interface Request {
 
 export class Connection {
   private known: Caller | null = null;
+  /** The client of the latest request for metrics that found no memory for `known`. */
+  private scraper: Caller | null = null;
   /** Whether it has answered a request. */
   hasServed = false;
   /** Requests that are not answered yet. The first one is running. */
@@ -27,32 +29,43 @@ export class Connection {
   constructor(
     private readonly server: CallerParts,
     private readonly socket: Socket,
+    /** Closes another connection's idle client, if there is one. */
+    private readonly freeTlsClient: () => void,
   ) {
-    socket.once('close', () => this.known?.client.close());
+    socket.once('close', () => {
+      this.known?.client.close();
+      this.scraper?.client.close();
+    });
+  }
+
+  get hasClient(): boolean {
+    return this.known?.client.isClosingOrClosed === false;
   }
 
   /**
    * The client that runs the requests. Throws HttpError 503 if the server accepts no more clients.
    */
   get caller(): Caller {
-    this.known = this.openCaller ?? this.newCaller();
+    if (this.known === null || !this.hasClient) this.known = this.newCaller();
     return this.known;
-  }
-
-  private get openCaller(): Caller | null {
-    return this.known?.client.isClosingOrClosed === false ? this.known : null;
   }
 
   /** Creates a client for one request, if it needs its own. The caller of this method closes it. */
   dedicatedCallerFor({ hasOwnClient, isForMonitoring, access }: Route): Caller | null {
     if (hasOwnClient === true) return this.newCaller();
-    if (isForMonitoring !== true || access !== 'user' || this.openCaller !== null) return null;
+    const isScrape = isForMonitoring === true && access === 'user';
+    if (!isScrape || this.hasClient || !this.isShortOfMemory) return null;
     // Without its metrics, a node that refuses clients for lack of memory would seem to be down.
-    const isShort = isEncrypted(this.socket) && !this.server.connections.hasMemoryForEncrypted;
-    return isShort ? this.newCaller({ isForOneScrape: true }) : null;
+    this.scraper = this.newCaller({ isForOneScrape: true });
+    return this.scraper;
+  }
+
+  private get isShortOfMemory(): boolean {
+    return isEncrypted(this.socket) && !this.server.connections.hasMemoryForEncrypted;
   }
 
   private newCaller({ isForOneScrape = false } = {}): Caller {
+    if (!isForOneScrape && this.isShortOfMemory) this.freeTlsClient();
     const refusal = this.server.connections.refusal(undefined, {
       isEncrypted: isEncrypted(this.socket) && !isForOneScrape,
     });

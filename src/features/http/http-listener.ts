@@ -196,13 +196,13 @@ export class HttpListener implements ClientListener {
 
   /** Passes a socket to the HTTP server. */
   private connected(socket: Socket): null {
-    this.connections.set(socket, new Connection(this.server, socket));
+    this.connections.set(socket, new Connection(this.server, socket, () => this.freeTlsClient()));
     socket.once('close', () => {
       this.connections.delete(socket);
       if (this.connections.size === 0) this.onAllClosed();
     });
     this.http.emit('connection', socket);
-    if (this.server.connections.isCrowded(this)) this.makeRoom();
+    if (this.server.connections.surplus > 0) this.makeRoom();
     return null;
   }
 
@@ -222,6 +222,23 @@ export class HttpListener implements ClientListener {
     this.server.stats.rejectedConnections++;
     writeFinalError(silent, busy(fullText));
     this.connections.get(silent)!.finish();
+  }
+
+  closeUnused(countMax: number): void {
+    let left = countMax;
+    for (const connection of this.connections.values()) {
+      if (!connection.isIdle || !connection.hasServed || connection.hasClient) continue;
+      connection.finish();
+      if (--left === 0) return;
+    }
+  }
+
+  /** Closes the oldest idle keep-alive connection whose client counts toward the memory for TLS. */
+  private freeTlsClient(): void {
+    for (const [socket, connection] of this.connections) {
+      if (connection.isIdle && connection.hasClient && isEncrypted(socket))
+        return connection.finish();
+    }
   }
 
   private take(request: IncomingMessage, response: ServerResponse): void {

@@ -26,6 +26,8 @@ export interface ClientListener {
   leave?(): Promise<void>;
   /** Closes a connection that its client does not need at the moment, if there is one. */
   makeRoom(): void;
+  /** Closes idle connections that have no client, such as those that health checks left open. */
+  closeUnused?(countMax: number): void;
   /** Stops accepting connections. Resolves when the last client has disconnected. */
   close(): Promise<void>;
 }
@@ -69,14 +71,22 @@ function isWaiting({ pending, stall, listens, buffers }: Client): boolean {
   return pending > 0 || isStalled || listens || buffers.isWaitingForMemory;
 }
 
+function awaitsEvents({ listens, session }: Client): boolean {
+  return listens || session.blocked !== null;
+}
+
 /**
- * Sorts clients for closing. An application needs both clients that wait and clients that send
- * commands, so the more numerous kind goes first, starting with the idlest.
+ * Sorts clients for closing. An application needs both clients that await events and clients that
+ * send commands, so the more numerous kind goes first. Within a kind, the idlest go first, and
+ * those that would lose the reply to a running command go last.
  */
 function mostExpendableFirst(clients: Client[]): Client[] {
-  const areMostWaiting = 2 * clients.filter(isWaiting).length > clients.length;
-  const rank = (client: Client) =>
-    client.session.noEvict ? 2 : Number(isWaiting(client) !== areMostWaiting);
+  const mostAwaitEvents = 2 * clients.filter(awaitsEvents).length > clients.length;
+  const rank = (client: Client) => {
+    if (client.session.noEvict) return 3;
+    if (awaitsEvents(client) !== mostAwaitEvents) return 2;
+    return Number(!mostAwaitEvents && isWaiting(client));
+  };
   return clients.sort((a, b) => rank(a) - rank(b) || a.lastActiveMs - b.lastActiveMs);
 }
 
@@ -136,11 +146,6 @@ export class Connections {
   get handshakesMax(): number {
     const inMemory = Math.max(handshakesMin, -this.encryptedSurplus);
     return Math.min(limits.httpSpareConnections - this.surplus, inMemory);
-  }
-
-  /** True if the listener should close an idle connection for each new one. */
-  isCrowded({ isEncrypted }: ClientListener): boolean {
-    return this.surplus > 0 || (isEncrypted && this.encryptedSurplus > 0);
   }
 
   /** Called by a listener when it has accepted a connection. */
@@ -203,10 +208,11 @@ export class Connections {
 
   /** Gives back memory that TLS connections have borrowed from the data, which has since grown. */
   private closeOverMemory(): void {
-    const encrypted = this.listeners.filter(({ isEncrypted }) => isEncrypted);
-    // Closing an HTTP client leaves its connection open, so this has to close those too.
-    for (let left = Math.min(this.encryptedSurplus, closedPerCheckMax); left > 0; left--)
-      for (const listener of encrypted) listener.makeRoom();
+    // This includes the connections of the HTTP clients that the previous check closed.
+    const unusedMax = Math.min(this.encryptedSurplus, closedPerCheckMax);
+    for (const listener of this.listeners) {
+      if (listener.isEncrypted) listener.closeUnused?.(unusedMax);
+    }
     const count = Math.min(this.encryptedClients.size - this.encryptedMax, closedPerCheckMax);
     if (count <= 0) return;
     this.parts.stats.clientsOverMemory += count;

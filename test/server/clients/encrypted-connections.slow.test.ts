@@ -92,11 +92,28 @@ it('keeps the few connections that send commands when most are subscribers', asy
   expect(clients.slice(0, 20).filter(({ closed }) => closed)).toHaveLength(0);
 });
 
+it('closes idle connections before running commands, and those before a few subscribers', async () => {
+  const node = await startNode(tiny);
+  const writer = await node.connect();
+  const clients = connectAll(node, true);
+  const [subscribers, running, idle] = [
+    clients.slice(0, 10),
+    clients.slice(10, -100),
+    clients.slice(-100),
+  ];
+  for (const { session } of subscribers) session.follows = true;
+  for (const client of running) client.stall = 'busy';
+  await addData(writer);
+  const closedOf = (group: Client[]) => group.filter(({ closed }) => closed).length;
+  expect([closedOf(subscribers), closedOf(idle)]).toEqual([0, 100]);
+  expect(closedOf(running)).toBeGreaterThan(150);
+});
+
 describe('HTTPS at the limit', () => {
   /** Makes the real HTTP listener treat its connections as encrypted. */
   async function startWithHttps() {
     const node = await startNode(tiny);
-    await addData(await node.connect());
+    const writer = await node.connect();
     const listener = node.server.connections.listeners.find((each) => each instanceof HttpListener);
     const connected = Reflect.get(listener!, 'connected').bind(listener);
     Object.defineProperties(listener, {
@@ -110,11 +127,12 @@ describe('HTTPS at the limit', () => {
       const agent = Object.assign(new http.Agent({ keepAlive: true }), { createConnection });
       return (await node.http('GET', path, { agent })).status;
     };
-    return { node, getAndStay };
+    return { node, writer, listener: listener!, createConnection, getAndStay };
   }
 
   it('closes idle keep-alive connections for new ones', async () => {
-    const { node, getAndStay } = await startWithHttps();
+    const { node, writer, getAndStay } = await startWithHttps();
+    await addData(writer);
     for (let count = 0; count < 5; count++) await getAndStay('/ping');
     const clients = connectAll(node, true);
     for (let count = 0; count < 20; count++) expect(await getAndStay('/ping')).toBe(200);
@@ -122,7 +140,8 @@ describe('HTTPS at the limit', () => {
   });
 
   it('serves only health checks and metrics, and closes no client for them', async () => {
-    const { node, getAndStay } = await startWithHttps();
+    const { node, writer, getAndStay } = await startWithHttps();
+    await addData(writer);
     const clients = connectAll(node, true);
     const count = node.server.clients.size;
     for (const path of ['/metrics', '/readyz', '/metrics']) {
@@ -131,6 +150,41 @@ describe('HTTPS at the limit', () => {
       await pass(1000);
     }
     expect(clients.filter(({ closed }) => closed)).toHaveLength(0);
+    expect(node.server.clients.size).toBe(count);
+  });
+
+  it('keeps a few keep-alive connections among many subscribers, despite probes', async () => {
+    const { node, writer, listener, getAndStay } = await startWithHttps();
+    for (let count = 0; count < 20; count++) await getAndStay('/ping');
+    for (const { session } of connectAll(node, true)) session.follows = true;
+    await addData(writer);
+    for (const path of ['/readyz', '/metrics']) expect(await getAndStay(path), path).toBe(200);
+    await pass(1000);
+    expect(listener.size).toBe(20);
+    expect(await getAndStay('/ping')).toBe(200);
+  });
+
+  it('closes the keep-alive connections that no longer fit', async () => {
+    const { node, writer, listener, getAndStay } = await startWithHttps();
+    while (node.server.connections.hasMemoryForEncrypted) await getAndStay('/ping');
+    const before = listener.size;
+    await addData(writer);
+    expect(listener.size).toBeGreaterThan(750);
+    expect(listener.size).toBeLessThan(before - 250);
+  });
+
+  it('closes the client of an abandoned scrape', async () => {
+    const { node, writer, createConnection } = await startWithHttps();
+    await addData(writer);
+    connectAll(node, true);
+    const count = node.server.clients.size;
+    await writer.call('CLIENT', 'PAUSE', 40_000, 'ALL');
+    const socket = createConnection();
+    socket.write('GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    await pass(1000);
+    expect(node.server.clients.size).toBe(count + 1);
+    socket.destroy();
+    await pass(1000);
     expect(node.server.clients.size).toBe(count);
   });
 });
