@@ -19,6 +19,8 @@ import { needs, python } from '../../../harness/processes/tools.js';
 
 const points = 60;
 const lifeMs = 600_000;
+/** Upstash's windows are counted from 1970, so a shorter one could end during the test. */
+const century = '36500 d';
 const togetherMax = 4;
 
 /** Resolves to whether it was let in; rejects when nobody knows. */
@@ -63,7 +65,7 @@ const limiters: readonly Limiter[] = [
       const redis = new Upstash({ url, token: 'any', enableTelemetry: false, retry: false });
       const limiter = new Ratelimit({
         redis,
-        limiter: Ratelimit[kind](points, `${lifeMs} ms`),
+        limiter: Ratelimit[kind](points, century),
         prefix: kind,
         ephemeralCache: false,
         timeout: 0,
