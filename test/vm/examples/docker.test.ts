@@ -12,7 +12,7 @@ const blocks = blocksOf(TypedPage.read('examples/docker/README.md').text, 'bash'
 const blockWith = (part: string) => blocks.find((block) => block.includes(part))!;
 const setUp = blockWith('export');
 const backUp = blockWith('backup create');
-const restore = blockWith('down --volumes');
+const restore = `${blockWith('chown')}\n${blockWith('down --volumes')}`;
 
 const names = ['n1', 'n2', 'n3'];
 const password = /REQUIREPASS=(\S+)/.exec(setUp)![1]!;
