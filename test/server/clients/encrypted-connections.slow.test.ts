@@ -92,7 +92,7 @@ it('keeps the few connections that send commands when most are subscribers', asy
   expect(clients.slice(0, 20).filter(({ closed }) => closed)).toHaveLength(0);
 });
 
-it('closes idle connections before running commands, and those before a few subscribers', async () => {
+it('closes idle connections, then running commands, and spares a few subscribers', async () => {
   const node = await startNode(tiny);
   const writer = await node.connect();
   const clients = connectAll(node, true);
